@@ -16,6 +16,7 @@
 
 #include "base/feature/feature.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
+#include "cluster/mailgroup/schedule/duty.h"
 #include "raft/apply/findings.h"
 #include "raft/apply/slots.h"
 
@@ -493,9 +494,11 @@ static bool flush(struct mailgroup_apply *a)
 	return count == OUTBOX_BATCH_MAX;
 }
 
+/* Below FEATURE_LOCKS it looks at the lowest ids, as the older nodes do. */
 static void stall(struct mailgroup_apply *a, struct slice error)
 {
-	struct store_key from = outbox_key('D', 0);
+	uint8_t order = has_locks(a) ? 'D' : 'E';
+	struct store_key from = outbox_key(order, 0);
 	uint64_t ids[OUTBOX_BATCH_MAX];
 	struct outbox_entry entry;
 	struct store_cursor cursor;
@@ -503,13 +506,13 @@ static void stall(struct mailgroup_apply *a, struct slice error)
 
 	store_cursor_init(&cursor, a->txn, MAILGROUP_TABLE_OUTBOX);
 	for (bool on = store_cursor_seek(&cursor, store_key_slice(&from));
-	     on && count < ARRAY_LEN(ids) && entry_at(&cursor, 'D', &entry) &&
-	     entry.due_ms <= a->command->proposed_at_ms;
+	     on && count < ARRAY_LEN(ids) && entry_at(&cursor, order, &entry);
 	     on = store_cursor_next(&cursor))
 		ids[count++] = entry.id;
 	store_cursor_fini(&cursor);
 	for (size_t i = 0; i < count; i++) {
-		if (!outbox_find(a->txn, ids[i], &entry) || entry.taken)
+		if (!outbox_find(a->txn, ids[i], &entry) || entry.taken ||
+		    entry.due_ms > a->command->proposed_at_ms)
 			continue;
 		entry.version++;
 		entry.attempts++;
@@ -644,6 +647,9 @@ enum err mailgroup_apply_outbox(struct mailgroup_apply *a,
 
 	if (is_batch(command->action) && !has_locks(a))
 		return ERR_INVALID;
+	/* Or further invitations would take the room that becomes free. */
+	if (command->action == OUTBOX_DROP)
+		duty_drop_mail(a, command->user);
 	if (is_batch(command->action))
 		result.more = change_batch(a, command);
 	else if (command->action == OUTBOX_FLUSH)

@@ -91,6 +91,23 @@ def the_three_commands_end_a_theft() -> None:
 
 
 @test
+def invitations_that_wait_for_room_in_the_queue_are_revoked() -> None:
+    relay = Relay(running=False)
+    with one_node(relay, tune=",duty_mail_max=1") as node:
+        add_users(node, JANE)
+        dav = DavUser(node, JANE)
+        dav.invite("one", "a@example.net")
+        until(lambda: queue(node))
+        dav.invite("two", "b@example.net")
+        node.ctl("user", "lock", JANE)
+        node.ctl("user", "unlock", JANE, "--revoke", "queue")
+        relay.start()
+        DavUser(node, JANE).sees("two", "b@example.net", "SCHEDULE-STATUS=5.")
+        assert not queue(node) and not relay.received
+        node.verify()
+
+
+@test
 def each_word_revokes_only_its_own() -> None:
     with one_node(Relay()) as node:
         add_users(node, JANE, JOHN)

@@ -193,6 +193,28 @@ void duty_remove(struct mailgroup_apply *a, const struct duty *duty)
 	outbox_body_remove(a, duty->id.parcel);
 }
 
+void duty_drop_mail(struct mailgroup_apply *a, uint64_t user)
+{
+	struct buf states = { 0 };
+	struct duty duty;
+
+	for (bool on = duty_seek(a->txn, (struct duty_id){ user, 0, 0 }, &duty);
+	     on && duty.id.user == user; on = duty_next(a->txn, &duty)) {
+		struct unpack users = unpack_of(duty.users);
+
+		buf_set(&states, duty.states);
+		for (size_t i = 0; i < states.len; i++)
+			if (unpack_var(&users, UINT64_MAX) == 0 &&
+			    states.data[i] == DUTY_PENDING)
+				states.data[i] = DUTY_FAILED;
+		if (slice_eq(buf_slice(&states), duty.states))
+			continue;
+		duty.states = buf_slice(&states);
+		duty_put(a, &duty);
+	}
+	buf_fini(&states);
+}
+
 /* ---- verify ---- */
 
 void duty_verify(struct findings *findings)

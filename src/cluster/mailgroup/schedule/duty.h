@@ -101,6 +101,10 @@ uint32_t duty_add(struct mailgroup_apply *a, struct duty duty,
 
 void duty_put(struct mailgroup_apply *a, struct duty *duty);
 void duty_remove(struct mailgroup_apply *a, const struct duty *duty);
+
+/* Fails the user's messages by mail that have not entered the queue yet. */
+void duty_drop_mail(struct mailgroup_apply *a, uint64_t user);
+
 void duty_verify(struct findings *findings);
 
 #endif

@@ -301,6 +301,21 @@ Test(filter, a_batch_leaves_other_owners_and_taken_entries)
 	cr_assert_eq(outbox_usage(machine_ask(&g.m), USER).messages, 0);
 }
 
+Test(filter, a_stall_reaches_later_ids_only_when_all_nodes_do_that)
+{
+	for (unsigned n = 1; n <= OUTBOX_BATCH_MAX + 1; n++)
+		cr_assert(replies(n, n));
+	cr_assert_eq(change(OUTBOX_DEFER, 0), ERR_NONE);
+	cr_assert_eq(change(OUTBOX_STALL, 0), ERR_NONE);
+	cr_assert_eq(entry_of(OUTBOX_BATCH_MAX).attempts, 1);
+	cr_assert_eq(entry_of(OUTBOX_BATCH_MAX + 1).attempts, 0);
+	machine_begin(&g.m);
+	meta_set_feature_level(g.m.write, 27);
+	cr_assert_eq(change(OUTBOX_STALL, 0), ERR_NONE);
+	cr_assert_eq(entry_of(OUTBOX_BATCH_MAX + 1).attempts, 1);
+	cr_assert_eq(entry_of(1).attempts, 1);
+}
+
 Test(filter, a_purge_deletes_the_records)
 {
 	const struct mailgroup_purge purge = { INBOX };
