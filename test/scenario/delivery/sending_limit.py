@@ -83,6 +83,20 @@ def a_session_must_log_in_again_after_a_change() -> None:
 
 
 @test
+def a_rename_or_removal_lets_no_locked_session_send() -> None:
+    with one_node(Relay()) as node:
+        add_users(node, JANE, JOHN)
+        for name in JANE, JOHN:
+            node.ctl("user", "lock", name)
+        node.ctl("user", "rename", JANE, "joan@example.org", "--keep-address")
+        node.ctl("user", "remove", JOHN)
+        for name in JANE, JOHN:
+            assert rcpt(node, name).startswith("421 "), name
+        node.user(JOHN)
+        assert smtp_login(node, JOHN) and rcpt(node, JOHN) == "DUNNO"
+
+
+@test
 def odd_logins_are_counted_or_refused() -> None:
     with one_node(Relay(), tune=",sending_limit=2") as node:
         for login in "x" * 2000, "a\x01b":

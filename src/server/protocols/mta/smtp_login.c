@@ -5,7 +5,11 @@
 
 #include <inttypes.h>
 
+#include "cluster/access/kept_address.h"
 #include "cluster/directory/accounts/profile.h"
+#include "cluster/directory/migration/backends.h"
+#include "cluster/directory/undo/undo.h"
+#include "cluster/directory/xref.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node.h"
 #include "node/settings/user_names.h"
@@ -35,6 +39,26 @@ static bool is_valid(const struct node *node, struct store_txn *txn,
 	       !(node->settings->auth.count > 0 &&
 		 sending_is_fenced(txn, user->id, smtp_login_client(address),
 				   node_time_ms(node) / 1000));
+}
+
+/* Was its user renamed or removed? listen.auth gives out no such name. */
+static bool is_former(const struct settings *settings, struct store_txn *txn,
+		      struct slice login)
+{
+	struct intent_search search = { .txn = txn, .owner = login };
+	struct directory_backend backend;
+	struct directory_intent intent;
+	struct roster_entry kept;
+
+	if (settings->auth.count == 0 ||
+	    directory_home_has_backend(
+		    directory_user_home(txn, login, &backend)))
+		return false;
+	while (intent_search_next(&search, &intent))
+		if (undo_keeps_account(txn, &intent) &&
+		    names_is_owner(intent.name, login))
+			return true;
+	return kept_address_find(txn, login, SLICE_NONE, &kept);
 }
 
 /* The cluster's own mail is counted for its owner, before the relay gets it. */
@@ -70,7 +94,8 @@ enum err smtp_login_judge(const struct node *node, struct store_txn *txn,
 	struct buf key = { 0 };
 	enum err err = ERR_NONE;
 
-	if (has_account && !is_valid(node, txn, &user, request->client))
+	if (has_account ? !is_valid(node, txn, &user, request->client)
+			: is_former(settings, txn, login))
 		return ERR_DENIED;
 	user_names_add_key(settings, login, &key);
 	if (request->is_rcpt &&
