@@ -62,7 +62,8 @@ static void run_request(struct policy_session *session, uint64_t now_ms)
 	request->is_rcpt =
 		slice_eq(buf_slice(&texts[STATE]), SLICE_LIT("RCPT"));
 	if (request->refusal ||
-	    (request->recipient.len == 0 && request->login.len == 0))
+	    (request->recipient.len == 0 && request->login.len == 0 &&
+	     request->context.len == 0))
 		reply(session, now_ms);
 	else
 		mta_session_ask(&session->head, request);

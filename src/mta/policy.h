@@ -20,8 +20,8 @@
 
 /*
  * What the session asks its driver. It stays valid until it is answered. It has
- * a recipient or a login. A text that is too long or has a control character is
- * left empty.
+ * a recipient, a login or a context. A text that is too long or has a control
+ * character is left empty.
  */
 struct policy_request {
 	struct slice recipient;

@@ -13,7 +13,8 @@ static void ask(void *owner, void *arg)
 	struct policy_request *request = arg;
 	struct slice recipient = request->recipient;
 
-	MUST(recipient.len > 0 || request->login.len > 0);
+	MUST(recipient.len > 0 || request->login.len > 0 ||
+	     request->context.len > 0);
 	MUST(recipient.len < POLICY_LINE_MAX);
 	MUST(request->login.len < POLICY_LINE_MAX);
 	MUST(slice_find(request->login, 0) == request->login.len);

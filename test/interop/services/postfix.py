@@ -394,6 +394,13 @@ def post_to_list(postfix: postfix_server.Postfix, node: Node) -> None:
             client.mail(sender)
             assert client.rcpt("all@example.org")[0] == 550, sender
             assert client.rcpt("john@example.org")[0] == 250, sender
+    with postfix.smtp("127.0.0.77") as client:
+        client.command_encoding = "utf-8"
+        client.mail("jane@example.org", ["SMTPUTF8"])
+        codes = {to: client.docmd(f"RCPT TO:<{to}>")[0] for to in (
+            "all%example.org", "example.org!all", "all@example.org.",
+            "all+\u202e@example.org", '"all@example.org"')}
+        assert set(codes.values()) == {550}, codes
     with postfix.submission("john", source="127.0.0.77") as client:
         for sender, code in (("all@example.org", 553),
                              ("john@example.org", 550)):

@@ -175,6 +175,21 @@ def a_list_takes_mail_only_from_its_posters():
 
 
 @test
+def only_a_poster_redirects_to_a_list():
+    relay = Relay()
+    with site(relay) as node:
+        add_users(node, "jane", "boss")
+        add_list(node, [GUEST])
+        put(node, "jane", f'redirect "{ALL}";')
+        assert post(node, 1, to="jane@example.org") == "250"
+        assert numbers(node) == [1]
+        node.ctl("alias", "set", ALL, "--from", "jane")
+        assert post(node, 2, to="jane@example.org") == "250"
+        drain(node)
+        assert (reached(relay), numbers(node)) == ({ALL: 1}, [1])
+
+
+@test
 def a_long_list_goes_on_past_refused_members():
     relay = Relay()
     members = guests(600)

@@ -4,8 +4,10 @@
 #include "base/text/base64.h"
 #include "base/log_event.h"
 #include "cluster/access/actor.h"
+#include "cluster/directory/accounts/alias_link.h"
 #include "cluster/directory/accounts/scripts.h"
 #include "mail/header.h"
+#include "server/accounts/recipient/senders.h"
 #include "server/mail/sieve/authors.h"
 #include "server/mail/sieve/filing.h"
 #include "server/mail/sieve/sender.h"
@@ -305,6 +307,24 @@ static bool stores_message(const struct sieve_result *result)
 	return false;
 }
 
+/* A redirect keeps its sender, by whom a list would take it for a poster's. */
+static bool is_closed_list(struct filing *filing, struct store_txn *txn,
+			   struct slice address)
+{
+	const struct settings *settings = filing->run.node->settings;
+	struct recipient found;
+	struct slice domain;
+	struct slice local;
+
+	names_split_user(address, &local, &domain);
+	return recipient_domain_exists(settings, txn, domain) &&
+	       recipient_find(settings, txn, address, &found) &&
+	       alias_is_list(txn, found.alias) &&
+	       !list_takes_sender(
+		       settings, txn, found.alias,
+		       user_run_address(&filing->run, &filing->step_arena));
+}
+
 static bool prepare(struct filing *filing, struct store_txn *txn, size_t action,
 		    struct mailgroup_send *send_r)
 {
@@ -341,6 +361,14 @@ bool filing_prepare_send(struct filing *filing, struct store_txn *txn,
 	}
 	if (!prepare(filing, txn, action, send_r))
 		return false;
+	if (!of_site && send_r->mail.kind == OUTBOX_REDIRECT &&
+	    is_closed_list(filing, txn, send_r->mail.recipient)) {
+		filing_fail(filing, action,
+			    "cannot redirect to %.*s: you may not send to this "
+			    "list",
+			    SLICE_FMT(send_r->mail.recipient));
+		return false;
+	}
 	send_r->mail.of_site = of_site;
 	/* The redirect will wait, and must not keep the message from INBOX. */
 	if (!of_site && send_r->mail.kind == OUTBOX_REDIRECT &&

@@ -86,19 +86,45 @@ static struct flow_next count_recipient(struct flow *flow)
 }
 
 /* Any client can give a poster's address, so one of ours needs a login. */
-static bool list_refuses(const struct settings *settings, struct store_txn *txn,
-			 const struct policy_request *request)
+static bool may_be_forged(const struct settings *settings,
+			  struct store_txn *txn,
+			  const struct policy_request *request)
 {
-	struct recipient found;
 	struct slice domain;
 	struct slice local;
 
+	names_split_user(request->sender, &local, &domain);
+	return is_outside(request) && request->login.len == 0 &&
+	       domain.len > 0 && recipient_domain_exists(settings, txn, domain);
+}
+
+/*
+ * Postfix rewrites "all", "all%example.org@localhost" and the like only after
+ * it has asked. An unprintable recipient is empty here.
+ */
+static bool may_be_rewritten(struct slice address)
+{
+	struct slice domain;
+	struct slice local;
+
+	names_split_user(address, &local, &domain);
+	return domain.len == 0 || slice_has(local, '%') ||
+	       slice_has(local, '!') || slice_has(local, '@');
+}
+
+static bool list_refuses(const struct settings *settings, struct store_txn *txn,
+			 const struct policy_request *request, bool is_hosted)
+{
+	struct recipient found;
+
+	if (!is_hosted)
+		return request->is_rcpt &&
+		       may_be_rewritten(request->recipient) &&
+		       may_be_forged(settings, txn, request);
 	if (!recipient_find(settings, txn, request->recipient, &found) ||
 	    !alias_is_list(txn, found.alias) || list_is_open(txn, found.alias))
 		return false;
-	names_split_user(request->sender, &local, &domain);
-	return (is_outside(request) && request->login.len == 0 &&
-		recipient_domain_exists(settings, txn, domain)) ||
+	return may_be_forged(settings, txn, request) ||
 	       !list_takes_sender(settings, txn, found.alias, request->sender);
 }
 
@@ -113,8 +139,8 @@ static enum err find_domain(struct flow *flow, struct store_txn *txn)
 	names_split_user(address, &local, &domain);
 	check->is_hosted =
 		maps_is_own_address(flow->node->settings, txn, address);
-	if (check->is_hosted &&
-	    list_refuses(flow->node->settings, txn, check->request)) {
+	if (list_refuses(flow->node->settings, txn, check->request,
+			 check->is_hosted)) {
 		bool is_sure = !restore_guard_is_on(txn) &&
 			       majority_agrees(flow->node, flow->node->settings,
 					       NULL, CONFIG_BOUNCES, txn);
@@ -137,7 +163,8 @@ static struct flow_next check_domain(struct flow *flow)
 	if (flow->err)
 		check->request->refusal = smtp_login_refusal(
 			flow->err, &check->count, &check->arena);
-	if (flow->err || check->request->recipient.len == 0)
+	if (flow->err ||
+	    (check->request->recipient.len == 0 && !is_outside(check->request)))
 		return flow_end(flow, flow->err);
 	return flow_read_directory(flow, find_domain, FIND_USERS);
 }
