@@ -603,8 +603,8 @@ whatever *log_level* is:
 
 The user id of a Unix socket's peer is called *peer_uid* there, and *event=admin* lacks
 the words of searches. *event=history_gap* stands for lines that were lost in the
-*duration_ms* before it. Its *reason* is _overload_, _disk_ or _damage_. A crash loses
-the last lines without one.
+*duration_ms* before it. Its *reason* is _overload_, _disk_, _damage_ or _crash_.
+A search of that period exits with status 1, as does one beyond *log_history*.
 
 The files are deleted up to a day after their time. The oldest go earlier if they take
 over 4 GiB, or while less than twice *store.space_min* is free. They are not backed up.

@@ -15,6 +15,7 @@
 #define OPEN_BYTES_MAX \
 	(SEGMENT_HEAD_MAX + SEGMENT_FRAMES_MAX * SEGMENT_FRAME_BYTES)
 #define NUMBER_DIGITS 8
+#define MARK_SUFFIX "run" /* of an empty file with the number 0 */
 
 struct summary {
 	uint32_t number;
@@ -32,6 +33,8 @@ struct logbook_files {
 	struct segment_reader *reader;
 
 	bool is_loaded;
+	bool has_begun; /* a mark is this process's own */
+	bool is_marked;
 	struct summary *sealed; /* the oldest first */
 	size_t count;
 	size_t cap;
@@ -438,7 +441,8 @@ static enum err load_sealed(struct logbook_files *files, size_t i)
 	return ERR_NONE;
 }
 
-static enum err note_torn_end(struct logbook_files *files)
+/* From the last line until now. */
+static enum err add_gap(struct logbook_files *files, const char *reason)
 {
 	struct summary summary = summary_at(files, files->count);
 	struct buf gap = { 0 };
@@ -446,7 +450,7 @@ static enum err note_torn_end(struct logbook_files *files)
 	enum err err = ERR_NONE;
 
 	logbook_record_add_gap(end_ms(&summary), clock_wall_ms(files->clock),
-			       "damage", &gap);
+			       reason, &gap);
 	for (rest = buf_slice(&gap); rest.len > 0 && !err;)
 		err = append_block(files, &rest);
 	buf_fini(&gap);
@@ -482,8 +486,9 @@ static enum err load_open(struct logbook_files *files, uint32_t number,
 				  SLICE_NONE);
 	}
 	buf_fini(&files->stored);
-	return err || size <= segment_end(&files->open) ? err
-							: note_torn_end(files);
+	return err || size <= segment_end(&files->open)
+		       ? err
+		       : add_gap(files, "damage");
 }
 
 static enum err load(struct logbook_files *files)
@@ -494,6 +499,7 @@ static enum err load(struct logbook_files *files)
 
 	if (files->is_loaded)
 		return ERR_NONE;
+	files->is_marked = false;
 	err = files->disk->mkdir(files->disk, files->directory);
 	if (!err || err == ERR_EXISTS)
 		err = list(&listing);
@@ -525,6 +531,45 @@ enum err logbook_files_append(struct logbook_files *files,
 	while (!err && records->len > 0)
 		err = append_block(files, records);
 	return settle(files, err);
+}
+
+static enum err note_crash(struct logbook_files *files)
+{
+	int fd;
+	enum err err = files->disk->open(
+		files->disk, path_of(files, 0, MARK_SUFFIX), DISK_READ, &fd);
+
+	if (err)
+		return err == ERR_NOTFOUND ? ERR_NONE : err;
+	files->disk->close(files->disk, fd);
+	return add_gap(files, "crash");
+}
+
+enum err logbook_files_mark(struct logbook_files *files)
+{
+	enum err err = load(files);
+
+	if (!err && !files->has_begun)
+		err = note_crash(files);
+	if (err || files->is_marked)
+		return settle(files, err);
+	files->has_begun = true;
+	err = replace_end(files, path_of(files, 0, MARK_SUFFIX), 0, SLICE_NONE);
+	if (!err)
+		err = files->disk->sync_dir(files->disk, files->directory);
+	files->is_marked = !err;
+	return settle(files, err);
+}
+
+enum err logbook_files_unmark(struct logbook_files *files)
+{
+	enum err err;
+
+	if (!files->is_loaded || !files->is_marked)
+		return ERR_NONE;
+	files->is_marked = false;
+	err = remove_file(files, 0, MARK_SUFFIX);
+	return err ? err : files->disk->sync_dir(files->disk, files->directory);
 }
 
 enum err logbook_files_sync(struct logbook_files *files)
@@ -570,6 +615,8 @@ enum err logbook_files_drop(struct logbook_files *files)
 	enum err err = list(&listing);
 
 	files->is_loaded = false;
+	if (!err)
+		err = remove_file(files, 0, MARK_SUFFIX);
 	if (err)
 		return err == ERR_NOTFOUND ? ERR_NONE : err;
 	return files->disk->sync_dir(files->disk, files->directory);

@@ -23,6 +23,15 @@ must_use enum err logbook_files_append(struct logbook_files *files,
 
 must_use enum err logbook_files_sync(struct logbook_files *files);
 
+/*
+ * Marks the files as being written; safe to repeat. The mark of an earlier
+ * process becomes a gap, as that may have died with lines in its buffer.
+ */
+must_use enum err logbook_files_mark(struct logbook_files *files);
+
+/* When every line is written and synced. */
+must_use enum err logbook_files_unmark(struct logbook_files *files);
+
 struct logbook_bounds {
 	uint64_t seal_before_ms; /* a segment that was opened earlier */
 	uint64_t drop_before_ms; /* a segment that has ended earlier */

@@ -296,6 +296,8 @@ static enum err write_records(struct batch *batch, struct slice *records)
 	uint64_t space;
 	enum err err = logbook_files_trim(files, &bounds, &space);
 
+	if (!err)
+		err = logbook_files_mark(files);
 	if (err || records->len == 0)
 		return err;
 	if (space < settings->space_min + settings->space_min / 2)
@@ -434,7 +436,8 @@ static void fini(struct job *job)
 	io_pool_free(&logbook->thread);
 	if (logbook->waiting.len > 0 || logbook->loss.reason)
 		(void)logbook_flush(logbook);
-	if (logbook_files_sync(logbook->files))
+	if (logbook_files_sync(logbook->files) || logbook->loss.reason ||
+	    logbook_files_unmark(logbook->files))
 		LOG_WARN("the last lines of the history may be lost");
 	logbook_files_free(&logbook->files);
 	mutex_fini(&logbook->lock);

@@ -11,6 +11,8 @@
 #include "node/settings/user_names.h"
 #include "server/logbook/logbook_impl.h"
 
+#define CLOCKS_APART_MS 600000 /* the asker's and ours */
+
 static bool find_in_successor(const struct settings *settings,
 			      struct store_txn *txn, struct slice name,
 			      struct directory_user *user_r)
@@ -46,6 +48,15 @@ bool logbook_find_account(const struct settings *settings,
 	return find_in_successor(settings, txn, name, user_r);
 }
 
+/* Was a time named that is past keeping? "--since 30d" is a moment past. */
+static bool names_expired_time(const struct logbook_query *query,
+			       uint64_t oldest_ms)
+{
+	uint64_t named_ms = query->since_ms ? query->since_ms : query->until_ms;
+
+	return named_ms < oldest_ms - min_u64(oldest_ms, CLOCKS_APART_MS);
+}
+
 static enum err read_page(struct logbook *logbook,
 			  struct logbook_search *search)
 {
@@ -55,6 +66,7 @@ static enum err read_page(struct logbook *logbook,
 	const struct logbook_loss *loss = &logbook->loss;
 	struct logbook_page *page = &search->page;
 	bool is_first = page->cursor.segment == UINT32_MAX;
+	bool has_expired = names_expired_time(&search->query, oldest_ms);
 	enum err err;
 
 	if (is_first)
@@ -68,6 +80,7 @@ static enum err read_page(struct logbook *logbook,
 	page->time_max_ms = LOGBOOK_PAGE_MS;
 	err = logbook_files_search(logbook->files, &search->query, page);
 	page->since_ms = max_u64(page->since_ms, oldest_ms);
+	page->has_lost |= has_expired;
 	return err;
 }
 

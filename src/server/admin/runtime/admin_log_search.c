@@ -269,7 +269,7 @@ static const char *why_partial(const struct search *search,
 		return "cannot read its history";
 	return history->has_lost && history->since_ms >
 					    search->conditions.query.since_ms
-		       ? "has deleted the oldest lines of this period"
+		       ? "has not kept the oldest lines of this period"
 		       : NULL;
 }
 
