@@ -117,8 +117,13 @@ def a_lost_message_is_followed_across_nodes() -> None:
         for node in nodes[0], nodes[2]:
             node.start(init=False)
         nodes.settle()
-        until(lambda: nodes[1].run_ctl("log", "search").returncode == 0)
-        assert len(search(nodes[1], "--event", "delivery,sieve,expunge")) == 4
+        words = ("log", "search", "--event", "delivery,sieve,expunge")
+        until(lambda: not nodes[1].try_ctl(*words)[1]["missing"])
+        status, result = nodes[1].try_ctl(*words)
+        [gap, *rows] = result["events"]
+        assert status == 1 and len(rows) == 4, result
+        assert "history_gap" not in values(rows, "event"), rows
+        assert (gap["node"], gap["fields"]["reason"]) == ("n3", "crash"), gap
 
 
 @test
@@ -206,6 +211,9 @@ def the_history_expires_and_can_be_turned_off() -> None:
         folder = Path(node.data, "history")
         node.user(JANE)
         assert search(node, "--user", JANE)
+        assert search(node, "--since", "30d")
+        for option in "--since", "--until":
+            assert "has not kept" in shortfall(node, option, "31d")
         shutil.rmtree(folder)
         deliver(node, "first")
         assert search(node, "--event", "delivery")
@@ -284,6 +292,34 @@ def a_domain_finds_only_its_own() -> None:
         node.ctl("domain", "rename", "a.test", "c.test", "--yes")
         for path in "/log", "/users/janet@c.test/log":
             assert values(seen(token, path, event="delivery"), "user") == [JANE]
+
+
+@test
+def a_domain_finds_no_folder_or_helper_from_outside() -> None:
+    chief = "chief@a.test"
+    with with_api(murder.Node()) as node:
+        node.user(JANE)
+        node.ctl("user", "add", chief, "--no-mailbox",
+                 stdin=murder.PASSWORD % chief + "\n")
+        node.ctl("user", "set", chief, "--admin")
+        node.ctl("mailbox", "acl", "--user", JANE, "INBOX", chief, "lrswite")
+        with Imap(node.imap_port, chief) as imap:
+            for domain, name in ("a.test", "ours"), ("b.test", "theirs"):
+                node.ctl("domain", "add", domain)
+                node.ctl("mailbox", "create", f"{domain}!{name}")
+                node.ctl("mailbox", "acl", f"{domain}!{name}", chief, "lri")
+                deliver(node, domain[0])
+                imap.ok("SELECT user/" + JANE)
+                imap.ok(f"MOVE 1 {name}@{domain}")
+        for name in f"{JANE}*{chief}", f"{chief}*{JANE}":
+            with Imap(node.imap_port) as imap:
+                imap.login(name, "wrong")
+        rows = seen(Api(node, new_token(node, "t", "--domain", "a.test",
+                                        "--allow", "helpdesk")))
+        assert values(rows, "event").count("move") == 2, rows
+        assert "a.test!ours" in values(rows, "to"), rows
+        for word in "theirs", "chief":
+            assert word not in json.dumps(rows), (word, rows)
 
 
 test.run()

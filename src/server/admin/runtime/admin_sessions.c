@@ -51,6 +51,7 @@ static void hide_outsider(const struct admin_call *call, json_t *row)
 		return;
 	json_object_del(row, "ip");
 	json_object_del(row, "by");
+	json_object_del(row, "client");
 }
 
 static bool is_selected(const struct admin_call *call, const json_t *row)

@@ -13,7 +13,7 @@
 
 /* They describe the cluster's own machines. */
 #define CLUSTER_KEYS "via backend error pid peer_uid"
-#define CONNECTION_KEYS "conn ip port client"
+#define CONNECTION_KEYS "conn ip port client app_password"
 
 /* ---- what a domain sees ---- */
 
@@ -52,10 +52,12 @@ static struct slice present_domain(const struct event_viewer *viewer,
 static bool reaches_domain(const struct event_viewer *viewer,
 			   struct slice domain)
 {
-	struct permit permit =
-		permit_for_domain(viewer->txn, &viewer->caller->actor,
-				  present_domain(viewer, domain));
+	struct permit permit;
 
+	if (domain.len > NAMES_USER_MAX)
+		return false;
+	permit = permit_for_domain(viewer->txn, &viewer->caller->actor,
+				   present_domain(viewer, domain));
 	return permit_allows(&permit, viewer->caller->action);
 }
 
@@ -85,27 +87,31 @@ static void hide(struct log_fields *fields, const char *keys)
 			fields->at[i].key = SLICE_NONE;
 }
 
+static bool reaches_shared(const struct event_viewer *viewer,
+			   struct slice folder)
+{
+	struct permit permit;
+
+	if (names_domain(folder).len > 0)
+		return reaches_domain(viewer, names_domain(folder));
+	permit = permit_for_name(viewer->txn, &viewer->caller->actor, folder);
+	return permit_allows(&permit, viewer->caller->action);
+}
+
 static bool reaches_subject(const struct event_viewer *viewer,
 			    const struct logbook_record *record,
 			    const struct logbook_line *line)
 {
-	struct slice domain = logbook_line_domain(line);
-	struct permit permit;
-
 	if (record->flags & RECORD_SUBJECT_IS_PRIVILEGED)
 		return false;
 	if (line->subject == SUBJECT_ACCOUNT)
 		return (viewer->user_id &&
 			record->subject_id == viewer->user_id) ||
 		       reaches(viewer, line->name);
-	if (domain.len > 0)
-		return domain.len <= NAMES_USER_MAX &&
-		       reaches_domain(viewer, domain);
-	if (line->subject != SUBJECT_SHARED_FOLDER)
-		return false;
-	permit = permit_for_name(viewer->txn, &viewer->caller->actor,
-				 line->name);
-	return permit_allows(&permit, viewer->caller->action);
+	if (line->subject == SUBJECT_SHARED_FOLDER)
+		return reaches_shared(viewer, line->name);
+	return line->subject == SUBJECT_DOMAIN &&
+	       reaches_domain(viewer, line->name);
 }
 
 /* Has the viewer made this request, for the same domain? */
@@ -139,6 +145,9 @@ static bool may_name(const struct event_viewer *viewer,
 {
 	struct slice name = logbook_line_account(line, i);
 
+	if (line->class == LOGBOOK_FOLDER && logbook_line_has(line, i, "to"))
+		return logbook_line_has(line, i - 1, "to_owner") ||
+		       reaches_shared(viewer, name);
 	if (line->roles[i] != FIELD_IS_ACCOUNT)
 		return !logbook_line_has(line, i, "caller");
 	if (is_viewer(viewer, name) ||
@@ -160,6 +169,8 @@ bool event_censor_record(const struct event_viewer *viewer,
 	if (!reaches_subject(viewer, record, line))
 		return false;
 	hide(fields, CLUSTER_KEYS);
+	if (slice_eq(line->event, SLICE_LIT("migrated")))
+		hide(fields, "from"); /* a backend */
 	if (slice_eq(line->event, SLICE_LIT("admin"))) {
 		if (!is_own_command(viewer, line))
 			hide_arguments(line);
@@ -170,7 +181,8 @@ bool event_censor_record(const struct event_viewer *viewer,
 			continue;
 		if (logbook_line_is_actor(line, i))
 			hide(fields, CONNECTION_KEYS);
-		if (logbook_line_has(line, i, "to_owner"))
+		if (logbook_line_has(line, i, "to_owner") ||
+		    logbook_line_has(line, i, "to"))
 			hide(fields, "to to_uid");
 		fields->at[i].key = SLICE_NONE;
 	}
@@ -191,7 +203,7 @@ bool event_censor_traced(const struct event_viewer *viewer,
 	hide(fields, CLUSTER_KEYS " caller for");
 	if (actor.len > 0 && !is_viewer(viewer, actor) &&
 	    !reaches(viewer, actor))
-		hide(fields, "by ip port client");
+		hide(fields, "by ip port client app_password");
 	return true;
 }
 
