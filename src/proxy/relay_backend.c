@@ -98,18 +98,24 @@ static void report(struct relay *relay, const struct relay_command *command,
 {
 	struct slice object = buf_slice(&command->mailbox);
 	struct command_report told = { .name = command->verb };
+	bool is_shown = command->verb[0] &&
+			!(command->is_doubtful && response->status == IMAP_BAD);
 	enum imap_kind kind;
 
-	if (!command->verb[0])
+	if (!is_shown) {
 		told.name = "unknown";
-	if (response->status != IMAP_OK) {
+		object = SLICE_NONE;
+	}
+	if (response->status == IMAP_OK) {
+		relay->may_be_lost &= relay->pending_count > 1;
+	} else {
 		if (relay->mailbox.open &&
 		    imap_kind_find(slice_str(told.name), &kind) &&
 		    imap_kind_uses_selected(kind))
 			object = buf_slice(&relay->mailbox.name);
 		told.object = slice_cut_line(&object);
 		told.is_malformed = response->status == IMAP_BAD;
-		told.refusal = command->verb[0] && response->args.len > 0
+		told.refusal = is_shown && response->args.len > 0
 				       ? response->args
 				       : SLICE_LIT("refused by the backend");
 	}

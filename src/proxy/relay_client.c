@@ -65,16 +65,22 @@ static bool read_head(const struct relay *relay, struct imap_command *command_r)
 	return imap_kind_find(verb, &command_r->kind);
 }
 
-static void trace_command(struct relay *relay)
+/* Once for each command. Its answer comes too late to judge the next line. */
+static void note_command(struct relay *relay)
 {
 	struct relay_port *port = relay->port;
 	struct imap_command command;
+	bool is_named = read_head(relay, &command);
+	bool is_doubtful = relay->may_be_lost;
 	struct buf line = { 0 };
 
-	if (!port->trace || !port->is_traced(port) ||
-	    !read_head(relay, &command))
+	relay->may_be_lost |= !is_named || imap_kind_risks_step(command.kind);
+	if (!is_named || !port->trace || !port->is_traced(port))
 		return;
-	imap_show_command(&command, false, &line);
+	if (is_doubtful)
+		buf_printf(&line, "... %s ...", imap_kind_name(command.kind));
+	else
+		imap_show_command(&command, false, &line);
 	port->trace(port, buf_slice(&line));
 	buf_fini(&line);
 }
@@ -92,7 +98,7 @@ static void report(struct relay *relay, enum imap_status_word word,
 		.is_malformed = word == IMAP_BAD,
 	};
 
-	trace_command(relay);
+	note_command(relay);
 	relay->port->finished(relay->port, &told);
 }
 
@@ -193,8 +199,9 @@ static bool pass_fence(struct relay *relay, struct slice tag, struct slice verb,
 	if (verdict != RELAY_GO)
 		return verdict != RELAY_WAIT;
 	relay->bad = 0;
-	trace_command(relay);
 	relay->current = relay_command_add(relay, tag);
+	relay->current->is_doubtful = relay->may_be_lost;
+	note_command(relay);
 	relay_track_command(relay, relay->current, verb, args);
 	relay->logging_out = relay->current->effect == RELAY_EFFECT_LOGOUT;
 	if (relay_fence_selects_old_copy(relay, verb, args))

@@ -32,6 +32,7 @@ enum relay_effect {
 struct relay_command {
 	struct list link;
 	enum relay_effect effect;
+	bool is_doubtful;   /* it came while the relay had `may_be_lost` */
 	bool reads;         /* it changes nothing */
 	bool condstore;     /* it enables CONDSTORE (RFC 7162 section 3.1) */
 	struct buf mailbox; /* SELECT and EXAMINE: the arguments as sent */
@@ -103,6 +104,7 @@ struct relay {
 	bool blocked;                  /* `line` is whole and waits */
 	bool refuse;
 	bool logging_out;
+	bool may_be_lost;  /* the client may have lost step (trace/shown.h) */
 	bool awaits_quiet; /* `line` waits for the earlier commands */
 	bool feed_ends;    /* the following bytes are compressed */
 	unsigned bad;      /* commands in a row that the relay has rejected */

@@ -254,10 +254,16 @@ static void report_command(struct imap_session *session,
 			   const struct imap_command *command, bool whole,
 			   struct command_report report)
 {
+	bool is_shown = whole || !session->may_be_lost;
 	struct buf arguments = { 0 };
 
 	report.name = command ? imap_kind_name(command->kind) : "unknown";
-	if (command)
+	if (report.refusal.len == 0)
+		session->may_be_lost = false;
+	else if (command ? imap_kind_risks_step(command->kind)
+			 : report.arguments.len == 0)
+		session->may_be_lost = true;
+	if (command && is_shown)
 		trace_command(session, command, whole);
 	if (command && report.refusal.len > 0 &&
 	    session->state != IMAP_STATE_NONAUTH) {
@@ -266,7 +272,8 @@ static void report_command(struct imap_session *session,
 		if (report.object.len == 0 && session->mailbox.open &&
 		    imap_kind_uses_selected(command->kind))
 			report.object = buf_slice(&session->mailbox.name);
-		if (imap_kind_sight(command->kind) == IMAP_SHOWN_IN_LOG)
+		if (is_shown &&
+		    imap_kind_sight(command->kind) == IMAP_SHOWN_IN_LOG)
 			imap_show_arguments(command->text, &arguments);
 		report.arguments = buf_slice(&arguments);
 	}
@@ -379,7 +386,7 @@ static void take_bad(struct imap_session *session)
 	struct command_report report = { .refusal = slice_str(bad->text),
 					 .is_malformed = !is_no };
 
-	if (session->state != IMAP_STATE_NONAUTH &&
+	if (session->state != IMAP_STATE_NONAUTH && !session->may_be_lost &&
 	    imap_is_extension_name(bad->unknown))
 		report.arguments = bad->unknown;
 	report_command(session,

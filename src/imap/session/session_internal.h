@@ -125,8 +125,9 @@ struct imap_session {
 	struct imap_port *port;
 	struct random *random;
 	struct imap_transport transport; /* without its slices */
-	bool has_begun; /* a trace has had the chance to show the command */
-	bool relayed;   /* imap_session_relayed_tag */
+	bool has_begun;   /* a trace has had the chance to show the command */
+	bool may_be_lost; /* the client may have lost step (trace/shown.h) */
+	bool relayed;     /* imap_session_relayed_tag */
 	struct auth_channel channel;
 	char append_limit[40]; /* the capability with its number */
 

@@ -152,6 +152,12 @@ bool imap_kind_uses_selected(enum imap_kind kind)
 	       kind == IMAP_NOOP || kind == IMAP_IDLE;
 }
 
+bool imap_kind_risks_step(enum imap_kind kind)
+{
+	return imap_kind_appends(kind) ||
+	       imap_kind_sight(kind) == IMAP_SHOWN_NOWHERE;
+}
+
 bool imap_is_extension_name(struct slice name)
 {
 	for (size_t i = 0; i < name.len; i++)

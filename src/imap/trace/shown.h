@@ -2,7 +2,9 @@
  * What the log and a trace may show of a client's commands. Pure.
  *
  * A client that has lost step sends passwords and lines of mail as commands, so
- * nothing is shown of a line that names no command.
+ * nothing is shown of a line that names no command. The second word of such a
+ * line can name one by chance ("Subject: Status of ..."). So from a sign of
+ * lost step until a command succeeds, a malformed command shows only its name.
  */
 #ifndef IMAP_TRACE_SHOWN_H
 #define IMAP_TRACE_SHOWN_H
@@ -36,6 +38,9 @@ struct slice imap_command_mailbox(const struct imap_command *command);
 
 /* Is it about the selected mailbox? */
 bool imap_kind_uses_selected(enum imap_kind kind);
+
+/* May mail or a secret follow as commands, if the server refuses this one? */
+bool imap_kind_risks_step(enum imap_kind kind);
 
 /* Is the name of an unknown command that of an extension, such as XAPPLE? */
 bool imap_is_extension_name(struct slice name);

@@ -169,6 +169,7 @@ def all_protocols_of_all_nodes_are_shown_without_secrets() -> None:
         with jmap_client.Client(nodes[0].jmap_port, JANE,
                                 murder.PASSWORD % JANE) as jmap:
             jmap.call("Mailbox/get")
+            jmap.http("GET", f"/jmap/download/{jmap.account}/Bno/{SECRET}.eml")
         assert Auth(nodes[1].auth_port).plain(JANE).startswith("OK")
         trace.expect("imap reply: * 1 EXISTS", "imap login_failed",
                      'imap reply: * 1 FETCH (ENVELOPE (NIL "..."',
@@ -177,7 +178,8 @@ def all_protocols_of_all_nodes_are_shown_without_secrets() -> None:
                      "jmap request", "imap refused", "imap reply: +")
         text = "\n".join(trace.read())
         for part in (f"APPEND INBOX (\\Seen) {{{len(LETTER)}}}", "Mailbox/get",
-                     "SEARCH BODY {9+}", "FETCH 1 (X-NO)", ".well-known/jmap"):
+                     "SEARCH BODY {9+}", "FETCH 1 (X-NO)", ".well-known/jmap",
+                     "/Bno/"):
             assert part in text, (part, text)
         assert {line["node"] for line in trace.lines} == {"n1", "n2", "n3"}
         assert "john" not in text.lower(), text
@@ -226,6 +228,31 @@ def a_relayed_session_is_traced_and_its_refusals_are_logged() -> None:
         await_events(node, 1, command="STORE", malformed="yes", object="INBOX")
         await_events(node, 1, command="LOGIN", reason="already logged in")
         assert_no_secret("\n".join(trace.read()) + node.log_text())
+
+
+@test
+def mail_that_is_sent_as_commands_is_not_shown() -> None:
+    text = (f"Subject: Status of {SECRET}\r\n\r\n"
+            f"{SECRET} store the {SECRET}\r\nThe list of {SECRET} is\r\n"
+            f"Code: X{SECRET.upper()}\r\nPlease select {SECRET} now\r\n")
+    with with_api(murder.Node()) as node, odd_server.Server() as old:
+        old.register(node)
+        node.user(JOHN)
+        node.ctl("user", "set", JANE, "--backend", "old")
+        api = helpdesk(node)
+        for user, sent in (JOHN, text), (JANE, text.split("The list")[0]):
+            with Imap(node.imap_port, user) as imap:
+                trace = Trace(api, user)
+                imap.send(f"a APPEND Nothing {{{len(sent)}}}\r\n"
+                          if user == JOHN else "\r\n")
+                imap.send(sent + "b CAPABILITY\r\n")
+                imap.until("b OK")
+                imap.command("FETCH 1 (X-NO)", "c")
+            trace.expect("imap command: c FETCH 1 (X-NO)")
+            assert_no_secret("\n".join(trace.read()))
+        old.forbidden.clear()
+        await_events(node, 1, command="STATUS", user=JOHN, malformed="yes")
+        assert_no_secret(node.log_text() + node.ctl_text("log", "search"))
 
 
 def start_ctl(node: murder.Node, *words: str) -> tuple[Any, Path, Path]:
@@ -317,9 +344,10 @@ def a_domain_traces_only_its_users_and_no_administrator() -> None:
         for actor, tag in (chief, "c"), (relay, "r"):
             with Imap(node.imap_port, f"{JANE}*{actor}",
                       murder.PASSWORD % actor, source="127.0.0.9") as imap:
+                imap.ok('ID ("name" "Tool")')
                 imap.command("SELECT by" + tag, tag)
                 for shown in api.items(f"/users/{JANE}/sessions"):
-                    assert not {"by", "ip"} & set(shown), shown
+                    assert not {"by", "ip", "client"} & set(shown), shown
         whole.expect("imap command: c SELECT", "imap reply: r NO")
         trace.expect("imap reply: r NO")
         for word in "chief", "byc", "relay", "127.0.0.9", "n1":

@@ -419,6 +419,19 @@ static void logged_in(struct flow *flow)
 	dialog_answer(link->dialog, NULL);
 }
 
+/* A download's name is that of an attachment, or a message's subject. */
+static struct slice logged_path(struct slice path,
+				const struct jmap_route *route)
+{
+	struct slice name = slice_from(path, strlen(JMAP_ROOT "download/"));
+
+	if (route->endpoint != JMAP_DOWNLOAD)
+		return path;
+	(void)slice_cut(&name, '/');
+	(void)slice_cut(&name, '/');
+	return slice_first(path, path.len - name.len);
+}
+
 static void on_head(void *owner, const struct http_request *http)
 {
 	struct jmap_link *link = owner;
@@ -428,8 +441,9 @@ static void on_head(void *owner, const struct http_request *http)
 
 	request->link = link;
 	request->http = http;
-	request->path = arena_slice(&request->arena, http->path);
 	request->route = jmap_route_of(http, &request->arena);
+	request->path = arena_slice(&request->arena,
+				    logged_path(http->path, &request->route));
 	flow_init(&request->flow, loop->node, loop->io, request);
 	if (request->route.endpoint == JMAP_NOWHERE) {
 		refuse(request, 404, "JMAP starts at " JMAP_WELL_KNOWN ".");
