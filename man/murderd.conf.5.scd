@@ -1176,7 +1176,8 @@ See _docs/sieve.md_. Use the same values and files on all nodes.
 *sieve.redirect_sender*
 	The envelope sender of redirects: "sender" (the original one), "recipient"
 	(the envelope recipient), "user" (the user's own address), "postmaster",
-	"empty", or an address. An empty sender stays empty. Default: "sender".
+	"empty", or an address. An empty sender stays empty. For the members of aliases,
+	lists and groups, "recipient" and "user" mean "postmaster". Default: "sender".
 
 *sieve.vacation_sender*
 	The same for vacation replies, without "sender". Default: "empty".

@@ -190,6 +190,59 @@ def only_a_poster_redirects_to_a_list():
 
 
 @test
+def a_routed_address_is_no_way_past_the_posters():
+    relay = Relay()
+    with site(relay) as node:
+        add_users(node, "jane", "boss")
+        add_list(node, [GUEST])
+        for number, to in enumerate((
+                "all%example.org@localhost", "example.org!all@localhost",
+                "mx!all+x%example.org@example.org",
+                r'\"all@example.org\"@localhost',
+                "all%example.org.@localhost", "all%example.net@localhost")):
+            put(node, "jane", f'redirect "{to}";')
+            assert post(node, number, to="jane@example.org") == "250"
+        drain(node)
+        assert reached(relay) == {"all%example.net@localhost": 1}
+        assert numbers(node) == [0, 1, 2, 3, 4]
+
+
+@test
+def bounces_of_members_do_not_go_to_the_list():
+    for word, count in ("recipient", 1), ("user", 101):
+        relay = Relay()
+        with site(relay, f'sieve.redirect_sender = "{word}";'
+                  'sieve.postmaster = "pm@example.org";') as node:
+            add_users(node, "boss")
+            add_list(node, guests(count))
+            assert post(node, 1) == "250"
+            drain(node)
+            assert {mail[0] for mail in relay.received} == {"pm@example.org"}
+
+
+@test
+def a_refused_message_does_not_bounce_untried_members():
+    relay = Relay()
+    gone, later = guests(9), ["z" + one for one in guests(100)]
+    relay.replies = {("RCPT", one): "550 5.1.1 gone" for one in gone}
+    relay.replies["DATA", gone[-1]] = "554 5.7.1 not for these"
+    with site(relay) as node:
+        add_users(node, "boss")
+        add_list(node, [GUEST, *gone, *later])
+        assert post(node, 1) == "250"
+
+        def flushed():
+            node.ctl("queue", "flush")
+            return not queue(node)
+
+        until(flushed, "all members")
+        assert reached(relay) == dict.fromkeys([*later, BOSS], 1)
+        [bounce] = map(str, relay.to(BOSS))
+        assert GUEST in bounce and later[0] not in bounce
+        node.verify()
+
+
+@test
 def a_long_list_goes_on_past_refused_members():
     relay = Relay()
     members = guests(600)

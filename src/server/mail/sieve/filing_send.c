@@ -79,6 +79,17 @@ static const char *find_loop(struct slice header, struct slice address)
 	return NULL;
 }
 
+/* An alias's own address would spread each bounce among its members. */
+static const char *redirect_sender(const struct filing *filing)
+{
+	const char *word = settings_of(filing)->redirect_sender;
+
+	if (filing->forward_to.len > 0 && word &&
+	    (strcmp(word, "recipient") == 0 || strcmp(word, "user") == 0))
+		return "postmaster";
+	return word;
+}
+
 /* Returns why it cannot be sent, or NULL. */
 static const char *make_redirect(struct filing *filing, struct slice to,
 				 struct outbox_mail *mail_r)
@@ -95,8 +106,8 @@ static const char *make_redirect(struct filing *filing, struct slice to,
 		return why;
 	*mail_r = (struct outbox_mail){
 		.kind = filing->is_for_list ? OUTBOX_LIST : OUTBOX_REDIRECT,
-		.sender = envelope_sender(
-			filing, settings_of(filing)->redirect_sender, "sender"),
+		.sender = envelope_sender(filing, redirect_sender(filing),
+					  "sender"),
 		.recipient = to,
 		.text = slice_str(arena_printf(&filing->step_arena,
 					       REDIRECTED_FROM ": %.*s\r\n",
@@ -325,6 +336,53 @@ static bool is_closed_list(struct filing *filing, struct store_txn *txn,
 		       user_run_address(&filing->run, &filing->step_arena));
 }
 
+/* Without quotes and a final dot, which an MTA takes away. */
+static struct slice plain_address(struct slice address, struct arena *arena)
+{
+	uint8_t *plain = arena_zalloc(arena, address.len + 1, 1);
+	size_t len = 0;
+
+	for (size_t i = 0; i < address.len; i++)
+		if (address.data[i] != '"' && address.data[i] != '\\')
+			plain[len++] = address.data[i];
+	return slice_of(plain, len - (len > 0 && plain[len - 1] == '.'));
+}
+
+/* Where an MTA sends "a@b", "b!a" or "a%b" at its own domain; else empty. */
+static struct slice next_hop(struct slice address, struct arena *arena)
+{
+	struct slice domain;
+	struct slice local = sieve_address_split(address, &domain);
+	size_t end = local.len;
+
+	if (slice_has(local, '@'))
+		return local;
+	if (slice_has(local, '!')) {
+		domain = slice_cut(&local, '!');
+	} else {
+		while (end > 0 && local.data[end - 1] != '%')
+			end--;
+		if (end == 0)
+			return SLICE_NONE;
+		domain = slice_from(local, end);
+		local = slice_first(local, end - 1);
+	}
+	return slice_str(arena_printf(arena, "%.*s@%.*s", SLICE_FMT(local),
+				      SLICE_FMT(domain)));
+}
+
+static bool reaches_closed_list(struct filing *filing, struct store_txn *txn,
+				struct slice address)
+{
+	while (address.len > 0) {
+		address = plain_address(address, &filing->step_arena);
+		if (is_closed_list(filing, txn, address))
+			return true;
+		address = next_hop(address, &filing->step_arena);
+	}
+	return false;
+}
+
 static bool prepare(struct filing *filing, struct store_txn *txn, size_t action,
 		    struct mailgroup_send *send_r)
 {
@@ -362,7 +420,7 @@ bool filing_prepare_send(struct filing *filing, struct store_txn *txn,
 	if (!prepare(filing, txn, action, send_r))
 		return false;
 	if (!of_site && send_r->mail.kind == OUTBOX_REDIRECT &&
-	    is_closed_list(filing, txn, send_r->mail.recipient)) {
+	    reaches_closed_list(filing, txn, send_r->mail.recipient)) {
 		filing_fail(filing, action,
 			    "cannot redirect to %.*s: you may not send to this "
 			    "list",

@@ -318,6 +318,16 @@ static void conclude_split(struct relay_send *send)
 	conclude(send, RELAY_DEFERRED, buf_cstr(&send->refusal));
 }
 
+/* A refusal of the message says nothing of those who were not named yet. */
+static void conclude_tried(struct relay_send *send, const char *refusal)
+{
+	struct slice all = send->order.entry->mail.recipient;
+
+	buf_set(&send->refused, slice_first(all, all.len - send->untried.len));
+	buf_set(&send->refusal, slice_str(refusal));
+	conclude_split(send);
+}
+
 static void next_recipient(struct relay_send *send)
 {
 	send->state = STATE_RCPT;
@@ -353,6 +363,9 @@ static void take_reply(struct relay_send *send, const char *reply)
 		else
 			send->has_recipient = true;
 		next_recipient(send);
+	} else if (reply[0] == '5' && send->has_recipient &&
+		   send->untried.len > 0) {
+		conclude_tried(send, reply);
 	} else if (reply[0] >= '4') {
 		conclude_by(send, reply);
 	} else if (send->state == STATE_MAIL && !send->order.is_probe) {
