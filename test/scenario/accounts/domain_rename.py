@@ -401,6 +401,19 @@ def an_older_backup_restores_to_the_new_names():
 
 
 @test
+def a_merge_leaves_out_the_quota_of_the_old_name():
+    with new_node() as node:
+        fill(node)
+        backup = os.path.join(node.folder, "backup")
+        node.ctl("backup", backup)
+        node.ctl("domain", "rename", OLD, NEW)
+        node.ctl("quota", "domain", NEW, "2G")
+        node.ctl("restore", backup, "--merge")
+        assert [(one["name"], one["limit_bytes"]) for one in node.ctl(
+            "quota", "domain")["quotas"]] == [(NEW, 2 << 30)]
+
+
+@test
 def the_history_is_found_under_all_names_of_the_domain():
     def deliveries(*words):
         return len(node.ctl("log", "search", "--event", "delivery",

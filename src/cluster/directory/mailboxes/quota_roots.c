@@ -160,6 +160,12 @@ bool domain_quota_next(struct store_txn *txn, struct buf *place,
 	return true;
 }
 
+struct slice domain_quota_of_setting(struct slice name, struct slice value)
+{
+	(void)take_limits(&value);
+	return slice_has_prefix(name, SLICE_LIT("quota.")) ? value : SLICE_NONE;
+}
+
 static enum err encode_setting(const char *prefix,
 			       const struct domain_quota *quota, bool exists,
 			       struct buf *out)

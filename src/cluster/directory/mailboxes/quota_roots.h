@@ -60,6 +60,9 @@ bool domain_quota_refuses(struct store_txn *txn, struct slice spelling);
 bool domain_quota_next(struct store_txn *txn, struct buf *place,
 		       struct arena *arena, struct domain_quota *quota_r);
 
+/* The domain whose limits or mark this setting is; empty for any other. */
+struct slice domain_quota_of_setting(struct slice name, struct slice value);
+
 /* These encode the SETTING_PUT that stores `limits`, and `is_full`. */
 must_use enum err domain_quota_encode(const struct domain_quota *quota,
 				      struct buf *out);

@@ -4,8 +4,10 @@
 #include "server/admin/backup/records.h"
 
 #include "base/mem.h"
+#include "cluster/access/domains.h"
 #include "cluster/directory/accounts/former_domain.h"
 #include "cluster/directory/accounts/api_token.h"
+#include "cluster/directory/mailboxes/quota_roots.h"
 #include "cluster/directory/members/closed_group.h"
 #include "cluster/directory/members/vacant_group.h"
 #include "cluster/directory/members/roles.h"
@@ -129,8 +131,12 @@ static enum err plan_setting(struct record_step *step)
 {
 	struct directory_setting_put put = { record_text(step, "name"),
 					     record_text(step, "value") };
+	struct slice domain = domain_quota_of_setting(put.name, put.value);
 	struct slice now = SLICE_NONE;
 
+	/* The quota has moved to the domain's new name. */
+	if (!step->overwrite && domain_successor(step->txn, domain).len > 0)
+		return ERR_END;
 	/* A merge leaves the cluster's defaults as they are. */
 	if (!step->overwrite &&
 	    (slice_eq(put.name, SLICE_LIT(CREATED_LEVEL_SETTING)) ||
