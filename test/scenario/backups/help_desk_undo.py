@@ -125,6 +125,24 @@ def a_domain_undoes_only_its_own_pulls() -> None:
 
 
 @test
+def a_renamed_domain_undoes_its_earlier_pulls() -> None:
+    with with_api(murder.Node(settings=SETTINGS)) as node:
+        with_domains(node)
+        ours = Api(node, new_token(node, "own", "--domain", "a.test",
+                                   "--allow", "helpdesk"))
+        for subject in "wanted", "malware":
+            append(node, KIM, subject)
+        above = pull(node, "malware")["pull"]
+        own = ours.ok("POST", "/messages/expunge", {"query": "ALL"})["pull"]
+        node.ctl("domain", "rename", "a.test", "c.test")
+        node.ctl("domain", "rename", "c.test", "d.test")
+        assert [one["pull"] for one in ours.ok("GET", "/pulls")["items"]] == [
+            own]
+        assert [ours.ok("POST", f"/pulls/{one}/undo")["count"]
+                for one in (above, own)] == [0, 1]
+
+
+@test
 def below_level_27_nothing_new_is_recorded() -> None:
     with murder.Node(settings=SETTINGS,
                      env={"MURDER_TUNE": "feature_level=26"}) as node:

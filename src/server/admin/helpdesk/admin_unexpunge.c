@@ -10,6 +10,7 @@
 
 #include "base/compare.h"
 #include "base/text/units.h"
+#include "cluster/access/domains.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "node/core/cluster_clock.h"
 #include "server/admin/accounts/admin_hold.h"
@@ -363,13 +364,32 @@ static void take_message(struct admin_call *call, json_t *message)
 	list_message(call, item);
 }
 
+/* A kept message has the name that its deleter's domain had then. */
+static enum err follow_domains(struct flow *flow, struct store_txn *txn)
+{
+	const struct job *job = admin_state(flow);
+	json_t *message;
+
+	FIELD_EACH (json_object_get(job->mail.answer, "messages"), message) {
+		struct slice now = domain_successor(
+			txn, field_slice(json_object_get(message,
+							 "deleted_within")));
+
+		if (now.len > 0)
+			field_set(message, "deleted_within", now);
+	}
+	return ERR_NONE;
+}
+
 static struct flow_next choose(struct flow *flow)
 {
 	struct job *job = admin_state(flow);
 	const json_t *messages = json_object_get(job->mail.answer, "messages");
+	enum err err =
+		flow->err ? flow->err : flow_read(flow, 0, follow_domains);
 
-	if (flow->err)
-		return give_up(flow, flow->err);
+	if (err)
+		return give_up(flow, err);
 	box_in_hand(job)->last = uid_in(job->mail.answer, "last");
 	job->without_keywords = false;
 	uidset_clear(&job->batch);
