@@ -274,6 +274,44 @@ def a_full_hold_refuses_deletions_and_takes_deliveries():
 
 
 @test
+def a_refused_move_keeps_no_copy():
+    with murder.Node(settings=SETTINGS) as node:
+        for user, group in (KIM, "1"), (FAR, "2"):
+            node.user(user)
+            node.ctl("user", "move", user, group)
+        node.ctl("mailbox", "acl", "--user", FAR, "INBOX", KIM, "lrswi")
+        node.ctl("user", "set", FAR, "--quota", "1K")
+        node.ctl("user", "hold", KIM, "--limit", "20K")
+        with Imap(node.imap_port, KIM) as imap:
+            for number in 1, 2:
+                imap.append("INBOX", message(number, 2000))
+            expunge(imap, 2, size=2000)
+            move = 'MOVE 1:2 "Other Users/far"'
+            for _ in range(5):
+                imap.no(move, "OVERQUOTA")
+            assert search(node) == [(1, "live"), (2, "expunged"), (2, "live")]
+            node.ctl("user", "set", FAR, "--quota", "1M")
+            imap.ok(move)
+        assert search(node) == [(number, "expunged") for number in (1, 2, 2)]
+        node.verify()
+
+
+@test
+def held_folders_with_long_names_are_exported():
+    with murder.Node(settings=SETTINGS) as node:
+        node.user(KIM)
+        node.ctl("user", "hold", KIM)
+        with Imap(node.imap_port, KIM) as imap:
+            for number, name in enumerate(
+                    ("x" * 245 + "a", "x" * 245 + "b",
+                     "&" + "AOQA5ADk" * 30 + "-")):
+                imap.ok("CREATE " + name)
+                expunge(imap, number, name)
+        assert sorted(number_of(text) for text, _ in exported(node)) == [
+            0, 1, 2]
+
+
+@test
 def a_hold_follows_renames_and_moves():
     with murder.Node(settings=SETTINGS) as node:
         hold_some(node)

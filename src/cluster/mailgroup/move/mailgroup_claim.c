@@ -13,9 +13,10 @@
  *
  * "Model step" is a step of test/model/move.pml: change it there first.
  */
+#include "base/compare.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
-#include "cluster/mailgroup/mailgroup_kept.h"
+#include "cluster/mailgroup/mailgroup_hold.h"
 #include "raft/apply/slots.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 
@@ -27,6 +28,9 @@
 #define APPEND_HEAD_MAX 512
 #define APPEND_MESSAGE_MAX 64
 #define APPEND_KEYWORD_MAX 2
+
+/* Kept rows that a refused CLAIM_END reads. Copies beyond them stay. */
+#define COPIES_SEARCH_MAX (2 * MAILGROUP_ROWS_MAX)
 
 /* ---- CLAIM ---- */
 
@@ -220,6 +224,72 @@ static void end_done(struct mailgroup_box *box, const struct uidset *uids)
 	mailgroup_box_close(box);
 }
 
+/* The highest UID below `uid` in `uids`; 0: none. */
+static uint32_t uid_below(const struct uidset *uids, size_t *range,
+			  uint32_t uid)
+{
+	while (*range > 0 && uids->ranges[*range - 1].first >= uid)
+		(*range)--;
+	if (*range == 0)
+		return 0;
+	return (uint32_t)min_u64(uids->ranges[*range - 1].last, uid - 1);
+}
+
+/*
+ * Finds the copies that a hold took at CLAIM, and returns their size. They have
+ * its time and the bodies of its messages, in order, and are among the newest.
+ */
+static uint64_t find_copies(const struct mailgroup_box *kept,
+			    const struct mailgroup_claim_row *row,
+			    struct uidset *copies_r)
+{
+	struct store_txn *txn = kept->apply->txn;
+	size_t range = row->uids.count;
+	uint32_t uid = uid_below(&row->uids, &range, UINT32_MAX);
+	uint32_t at = kept->row.uidnext;
+	uint64_t octets = 0;
+
+	for (unsigned n = 0; n < COPIES_SEARCH_MAX && uid > 0 && at > 1; n++) {
+		struct mailgroup_fixed original;
+		struct mailgroup_fixed copy;
+
+		if (!mailgroup_fixed_get(txn, kept->id, --at, &copy) ||
+		    copy.saved_ms != row->since_ms ||
+		    copy.removal.deleter.len > 0 || copy.removal.keep_ms > 0 ||
+		    !mailgroup_fixed_get(txn, row->source, uid, &original) ||
+		    !sha256_eq(&copy.hash, &original.hash))
+			continue;
+		uidset_add(copies_r, at, at);
+		octets += copy.size;
+		uid = uid_below(&row->uids, &range, uid);
+	}
+	return octets;
+}
+
+/* The originals stay, so their copies would only use up the hold's limit. */
+static void drop_copies(struct mailgroup_apply *a,
+			const struct mailgroup_claim_row *row)
+{
+	uint64_t root = mailgroup_held_root(a->txn, row->source);
+	struct uidset copies = { 0 };
+	struct mailgroup_box kept;
+	uint64_t octets;
+
+	if (root == 0 || !mailgroup_kept_exists(a->txn, row->source) ||
+	    mailgroup_box_open(&kept, a, mailgroup_kept_id(row->source), 0) ||
+	    mailgroup_box_may_change(&kept))
+		return;
+	octets = find_copies(&kept, row, &copies);
+	if (copies.count > 0) {
+		mailgroup_box_expunge(&kept, &copies);
+		mailgroup_box_close(&kept);
+		mailgroup_hold_refund(
+			a, root,
+			mailgroup_hold_weight(octets, uidset_size(&copies)));
+	}
+	uidset_fini(&copies);
+}
+
 static void end_refused(struct mailgroup_apply *a, struct mailgroup_box *box,
 			const struct uidset *uids, uint64_t number)
 {
@@ -267,6 +337,8 @@ static void end_write(struct mailgroup_apply *a,
 		end_refused(
 			a, &box, &row->uids,
 			mailgroup_claim_number(command->group, command->slot));
+	if (command->refusal != ERR_NONE)
+		drop_copies(a, row);
 	mailgroup_claim_put(a->txn, a->scratch, command->group, command->slot,
 			    &closed);
 	tell(a, command, row, box.modseq);

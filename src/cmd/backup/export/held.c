@@ -4,11 +4,16 @@
  *   Held/Expunged/FOLDER      expunged from a folder that exists
  *   Held/Deleted-ID/FOLDER    a deleted folder or collection
  *   Held/Expunged-ID/FOLDER   expunged from that, or from a collection
+ *
+ * A name that is too long for a Maildir gets the ID, and is cut.
  */
 #include "cmd/backup/export/held.h"
 
 #include <inttypes.h>
+#include <limits.h>
 
+#include "base/text/unicode.h"
+#include "cmd/backup/export.h"
 #include "cmd/backup/take/take.h"
 
 static bool is_taken(const json_t *mailboxes, struct slice top)
@@ -25,6 +30,17 @@ static bool is_taken(const json_t *mailboxes, struct slice top)
 	return false;
 }
 
+static bool fits(struct buf *name)
+{
+	struct buf directory = { 0 };
+	size_t len;
+
+	export_maildir_add_directory(buf_cstr(name), &directory);
+	len = directory.len;
+	buf_fini(&directory);
+	return len <= NAME_MAX;
+}
+
 static void name_one(json_t *record, const char *top, const json_t *by_id)
 {
 	uint64_t id = field_number(record, "id") & ~BACKUP_KEPT_BIT;
@@ -32,17 +48,20 @@ static void name_one(json_t *record, const char *top, const json_t *by_id)
 	const json_t *origin = json_object_get(by_id, key.text);
 	const char *folder = field_string(record, "folder");
 	const char *item = strchr(field_string(record, "name"), '/');
+	const char *why =
+		field_is(record, "held", "deleted") ? "Deleted" : "Expunged";
+	struct slice rest = slice_str(item ? item + 1 : folder);
 	struct buf name = { 0 };
 
-	buf_printf(&name, "%s/%s", top,
-		   field_is(record, "held", "deleted") ? "Deleted"
-						       : "Expunged");
-	if (!origin || json_object_get(origin, "held") || !*folder)
-		buf_printf(&name, "-%" PRIu64, id);
-	if (item)
-		folder = item + 1;
-	if (*folder)
-		buf_printf(&name, "/%s", folder);
+	buf_printf(&name, "%s/%s/%.*s", top, why, SLICE_FMT(rest));
+	if (!origin || json_object_get(origin, "held") || !*folder ||
+	    !fits(&name)) {
+		buf_clear(&name);
+		buf_printf(&name, "%s/%s-%" PRIu64 "/%.*s", top, why, id,
+			   SLICE_FMT(rest));
+	}
+	while (!fits(&name) || name.data[name.len - 1] == '/')
+		name.len = utf8_first(buf_slice(&name), name.len - 1).len;
 	field_set(record, "folder", buf_slice(&name));
 	buf_fini(&name);
 }
