@@ -297,6 +297,23 @@ def one_query_does_not_vouch_for_the_other():
         assert login(node, users[1]) == WRONG
 
 
+@test
+def users_who_only_send_are_not_missed():
+    with source_site.new_node() as node:
+        db = source_site.Sqlite(Path(node.folder, "accounts.db"))
+        users = [db.add(name) for name in "abc"]
+        configure(node, db.settings(user_query=(
+            "SELECT 1 FROM account WHERE email = '%u' AND quota = 1")))
+        for user in users:
+            assert Auth(node.auth_port).plain(user).startswith("OK")
+        node.user(JANE)
+        assert Auth(node.auth_port).plain(JANE).startswith("OK")
+        until(lambda: node.ctl("user", "show", JANE)["last_login"],
+              "the logins to be recorded")
+        node.ctl("reload")
+        assert deliver(node, "nobody@sqlite.test") == 550
+
+
 def check_mass_disappearance(node, kind, users, remove, restore):
     first, *others = users
     for user in users:

@@ -529,8 +529,10 @@ static enum err note_smtp_login(struct flow *flow, struct store_txn *txn)
 {
 	const struct check *check = flow->owner;
 
-	last_logins_note(flow->node->server->last_logins, txn, check->user.name,
-			 node_time_ms(flow->node));
+	/* A source that lacks a user who has logged in is taken for broken. */
+	if (!check->external.ask.answer.only_sends)
+		last_logins_note(flow->node->server->last_logins, txn,
+				 check->user.name, node_time_ms(flow->node));
 	return ERR_NONE;
 }
 
