@@ -871,6 +871,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 
 *user list* [*--sizes*] [*--sort* _column_] [*--reverse*] [_filters_]
 	List the users with their last login, which is recorded at most once an hour.
+	SMTP AUTH is not recorded for a user whom *sql.user_query* does not find.
 	The columns for *--sort* are _name_, which is the default, _last-login_, _size_ and
 	_mailboxes_. These options select users:
 
