@@ -18,7 +18,8 @@ REASONS = {
         JOB_PROBLEMS_MAX OBJECT_QUERY_NAMED INSPECTION_NAMED_MAX CATCH_UPS_MAX
         RECENT_EVENTS_MAX SESSIONS_LISTED_MAX STORE_JOURNAL_MAX
         BLOBS_ADDING_PACKS_MAX BLOBS_BUCKET_PACKS_MAX BLOBS_DIRECTORY_PACKS_MAX
-        UNEXPUNGE_LIST_MAX""",
+        UNEXPUNGE_LIST_MAX ADMIN_LOG_ROWS_MAX DOMAIN_RENAME_MEMBERS_MAX
+        TRACES_MAX TRACES_OF_DOMAIN_MAX""",
     "It bounds a migration, which an administrator starts.": """
         COMPARISON_USERS_MAX DOWNLOAD_SCRIPTS_MAX MIGRATOR_READERS_MAX
         OLD_VIEW_FOLDERS_MAX PULL_MESSAGES_MAX UIDLS_PARTS_MAX UIDLS_PART_MAX
@@ -49,6 +50,11 @@ REASONS = {
         "AUTHORS_ASKED_MAX",
     "It takes a client that wins a race each time, as in filtering.py.":
         "FILING_CREATES_MAX",
+    "It takes a hold, as in legal_hold.py.":
+        "LEGAL_HOLD_BYTES_MIN LEGAL_HOLD_MESSAGE_BYTES",
+    "It takes an MTA, as in sending_limit.py.": "SENDING_LIMIT_DEFAULT",
+    "It bounds the history on disk, and refuses no request.":
+        "LOGBOOK_BYTES_MAX LOGBOOK_REPEATS_MAX",
     "It takes an authenticator app, as in two_factor.py.":
         "TWO_FACTOR_FREE_FAILURES",
     "It takes a bucket, as in object_reads.py.": """

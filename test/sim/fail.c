@@ -59,7 +59,7 @@ void trace_begin(uint64_t seed, bool all)
 	log_set_sink(take_log, NULL);
 }
 
-bool trace_is_on(void)
+bool is_tracing(void)
 {
 	return lines.all;
 }

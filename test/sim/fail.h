@@ -15,7 +15,7 @@
  * the last ones are kept for a failure.
  */
 void trace_begin(uint64_t seed, bool all);
-bool trace_is_on(void);
+bool is_tracing(void);
 
 /* A line of the simulator's own. */
 void trace(const char *fmt, ...) printf_like(1, 2);

@@ -49,7 +49,7 @@ static json_t *ask(struct world *world, unsigned node, const char *cmd,
 
 	if (is_true(answer, "ok"))
 		result = json_incref(json_object_get(answer, "result"));
-	else if (text && trace_is_on())
+	else if (text && is_tracing())
 		printf("n%u: %s: %s\n", node, cmd, text);
 	json_decref(answer);
 	mem_free(text);

@@ -89,7 +89,7 @@ static void take_line(struct talk *talk, struct slice in)
 	const char *text;
 
 	(void)snprintf(line, sizeof(line), "%.*s", SLICE_FMT(in));
-	if (trace_is_on())
+	if (is_tracing())
 		trace("n%u to %s: %.100s", chat->node, chat->user, line);
 	if (strstr(line, "OK [READ-"))
 		chat->is_stale = strstr(line, "OK [READ-ONLY]") != NULL;
@@ -120,7 +120,7 @@ void chat_say(struct chat *chat, chat_replied *replied, const char *fmt, ...)
 	va_start(args, fmt);
 	buf_vprintf(&text, fmt, args);
 	va_end(args);
-	if (trace_is_on())
+	if (is_tracing())
 		trace("%s to n%u: %.100s", chat->user, chat->node,
 		      buf_cstr(&text));
 	expect_reply(chat, replied);

@@ -131,7 +131,7 @@ static void take_line(struct talk *talk, struct slice in)
 	int len = snprintf(tag, sizeof(tag), "t%u ", client->tag);
 
 	(void)snprintf(line, sizeof(line), "%.*s", SLICE_FMT(in));
-	if (trace_is_on())
+	if (is_tracing())
 		trace("n%u to client %u: %.100s", client->node, client->number,
 		      line);
 	note_staleness(client, line);
@@ -172,7 +172,7 @@ void imap_say(struct sim_client *client, client_answered *answered,
 	va_start(args, fmt);
 	buf_vprintf(&text, fmt, args);
 	va_end(args);
-	if (trace_is_on())
+	if (is_tracing())
 		trace("client %u to n%u: t%u %.100s", client->number,
 		      client->node, client->tag + 1, buf_cstr(&text));
 	client->answered = answered;
