@@ -1769,6 +1769,9 @@ murderctl itself reads and writes _dir_. _docs/backup.md_ has the details.
 	Erased users are left out, and cannot be chosen; see *user erase*. They are
 	known from the cluster, and from the newest snapshot of each site in _dir_. If
 	that is damaged or forged, *--erasures-from* names another one, in both forms.
+	In an unrelated cluster's snapshot only the name can match; such a user is
+	left out with exit status 1. If it is another person, give *--user*, and the
+	restored snapshot itself as *--erasures-from*.
 
 	In both forms, *--dry-run* lists the users and mail that would be added, and
 	changes nothing.

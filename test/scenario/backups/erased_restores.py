@@ -151,6 +151,34 @@ def a_strangers_erasure_spares_a_namesake_in_the_own_backup() -> None:
 
 
 @test
+def a_namesake_in_a_strangers_backup_is_reported_and_can_return() -> None:
+    with backed_up() as (_, path, first), murder.Node() as node:
+        node.user("jane")
+        node.ctl("user", "erase", "jane")
+        override = ("--at", first, "--erasures-from", first)
+        for words in ("--merge",), ("--user", "jane"), ("--merge", *override):
+            assert " ".join(override) in fails(node, "restore", path,
+                                               "--with-credentials", *words)
+            assert users(node) == ["john"]
+        restore(node, path, "--user", "jane", "--with-credentials", *override)
+        assert node.ctl("user", "show", "jane")["messages"] == 1
+
+
+@test
+def an_unreadable_newest_snapshot_refuses_until_another_is_named() -> None:
+    with backed_up() as (node, path, first), murder.Node() as new:
+        second = erase(node, path)
+        newest = run(node, "backup", path)["snapshot"]
+        (file,) = path.glob(f"snapshots/{newest}*")
+        file.unlink()
+        file.write_bytes(b"damaged")
+        assert "--erasures-from" in fails(new, "restore", path, "--at", first)
+        assert users(new) == []
+        restore(new, path, "--at", first, "--erasures-from", second)
+        assert_only_john(new)
+
+
+@test
 def a_damaged_list_refuses_until_another_is_named() -> None:
     with backed_up() as (node, path, first), murder.Node() as new:
         second = erase(node, path)

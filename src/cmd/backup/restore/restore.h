@@ -143,7 +143,7 @@ must_use enum err restore_send_erasures(struct restore *restore);
 bool restore_is_erased(const struct restore *restore, uint64_t id);
 
 /* Prints the verdict, the name of such a user, and the date. */
-void restore_tell_erased(const struct restore *restore,
+void restore_tell_erased(struct restore *restore,
 			 const struct tree_entry *entry, const char *verdict);
 
 /* ---- restore_target.c; `alone`: one mailbox was chosen ---- */
