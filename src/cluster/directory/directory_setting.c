@@ -7,6 +7,7 @@
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/accounts/api_token.h"
 #include "cluster/directory/directory_apply.h"
+#include "cluster/directory/members/wipe_setting.h"
 #include "cluster/directory/migration/way_back.h"
 #include "cluster/directory/undo/undo_apply.h"
 #include "cluster/directory/xref.h"
@@ -47,7 +48,9 @@ enum err directory_apply_setting_put(struct directory_apply *a,
 	if (!err && command->value.len > 0 &&
 	    legal_hold_is_on(a->txn, way_back_setting_root(command->name)))
 		err = ERR_HELD;
-	if (!err)
+	if (!err && slice_eq(command->name, SLICE_LIT(WIPE_SETTING)))
+		wipe_put_request(a, command->value);
+	else if (!err)
 		directory_setting_write(a, command->name, command->value);
 	return err;
 }

@@ -386,4 +386,16 @@ def an_unfinished_upgrade_refuses() -> None:
         assert node.ctl("user", "show", JANE)["enabled"]
 
 
+@test
+def an_alias_leaves_every_file() -> None:
+    alias = traces.needle("alias").lower()
+    with murder.Node() as node:
+        node.user(JANE)
+        node.ctl("alias", "add", alias.decode() + "@example.org", JANE)
+        assert traces.find(node, [alias])
+        node.ctl("user", "erase", JANE)
+        assert not (found := traces.find(node, [alias])), found
+        node.verify()
+
+
 test.run()

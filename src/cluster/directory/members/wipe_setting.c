@@ -4,10 +4,12 @@
 #include "cluster/directory/members/wipe_setting.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "cluster/directory/directory_apply.h"
 
 #define REPORT_NAME DIRECTORY_REPORT_PREFIX "wiped.%" PRIu32
+#define OWED_MARK "<"
 
 void wipe_report_encode(uint32_t node, const struct wipe_report *report,
 			struct buf *name, struct buf *value)
@@ -52,6 +54,8 @@ struct slice wipe_owed(struct store_txn *txn, uint32_t node)
 		return SLICE_NONE;
 	if (report.reason.len > 0)
 		return report.token;
+	if (slice_has_prefix(report.token, SLICE_LIT(OWED_MARK)))
+		return slice_from(report.token, strlen(OWED_MARK));
 	return slice_eq(token, report.token) ? SLICE_NONE : token;
 }
 
@@ -68,6 +72,46 @@ bool wipe_has_served(struct store_txn *txn, uint32_t node, uint64_t index,
 	*reason_r = report.reason;
 	return report.token.len > 0 && report.index >= index &&
 	       report.reason.len == 0;
+}
+
+/* A node that is down cannot record since when it is due. */
+static void keep_owed(struct directory_apply *a, uint32_t node)
+{
+	struct wipe_report report = report_of(a->txn, node);
+	struct slice owed = wipe_owed(a->txn, node);
+	struct buf name = { 0 };
+	struct buf value = { 0 };
+
+	if (owed.len == 0 || report.reason.len > 0)
+		return;
+	report.token = slice_str(
+		arena_printf(a->arena, OWED_MARK "%.*s", SLICE_FMT(owed)));
+	wipe_report_encode(node, &report, &name, &value);
+	if (value.len <= DIRECTORY_SETTING_VALUE_MAX)
+		directory_setting_write(a,
+					arena_slice(a->arena, buf_slice(&name)),
+					buf_slice(&value));
+	buf_fini(&name);
+	buf_fini(&value);
+}
+
+void wipe_put_request(struct directory_apply *a, struct slice token)
+{
+	struct directory_member member;
+	struct directory_walk walk;
+	struct buf nodes = { 0 };
+
+	directory_member_walk(&walk, a->txn);
+	while (directory_member_next(&walk, &member))
+		if (member.state != DIRECTORY_MEMBER_REMOVED)
+			buf_add(&nodes, &member.node, sizeof(member.node));
+	directory_walk_end(&walk);
+	for (size_t at = 0; at < nodes.len; at += sizeof(member.node)) {
+		memcpy(&member.node, nodes.data + at, sizeof(member.node));
+		keep_owed(a, member.node);
+	}
+	buf_fini(&nodes);
+	directory_setting_write(a, SLICE_LIT(WIPE_SETTING), token);
 }
 
 static bool has_due_peer(struct store_txn *txn,

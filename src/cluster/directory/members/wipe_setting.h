@@ -46,6 +46,12 @@ bool wipe_is_due(struct store_txn *txn, uint32_t node);
 bool wipe_has_served(struct store_txn *txn, uint32_t node, uint64_t index,
 		     struct slice *reason_r);
 
+/*
+ * Apply replaces the token. The report of a node that is still due gets the
+ * first token that it owes, after a "<".
+ */
+void wipe_put_request(struct directory_apply *a, struct slice token);
+
 /* Apply is adding this replica to a group that exists. */
 void wipe_note_replica(struct directory_apply *a,
 		       const struct directory_group *group,

@@ -4,10 +4,13 @@
  */
 #include "cluster/directory/undo/erasure.h"
 
+#include <inttypes.h>
+
 #include "base/mem.h"
 #include "cluster/directory/accounts/legal_hold.h"
 #include "cluster/directory/accounts/people_row.h"
 #include "cluster/directory/accounts/sending.h"
+#include "cluster/directory/members/wipe_setting.h"
 #include "cluster/directory/migration/backends.h"
 #include "cluster/directory/undo/undo_apply.h"
 
@@ -235,9 +238,35 @@ static void end_deletion(struct directory_apply *a, struct erasure *erasure)
 	erasure->name = arena_slice(a->arena, erasure->name);
 	erasure->identities = arena_slice(a->arena, erasure->identities);
 	erasure->deleted_ms = a->command->proposed_at_ms;
-	while (people_list_next(&rest, &name))
+	while (people_list_next(&rest, &name)) {
 		if (name.len <= NAMES_USER_MAX)
 			sending_drop(a->txn, name);
+		if (roster_name_ok(name))
+			undo_alias_forget(a, name);
+	}
+}
+
+static bool has_alias(const struct erasure *erasure)
+{
+	struct slice rest = erasure->addresses;
+	struct slice name;
+
+	while (people_list_next(&rest, &name))
+		if (!slice_eq(name, erasure->name))
+			return true;
+	return false;
+}
+
+/* The row had to keep the aliases during the first wipe, for the histories. */
+static void wipe_again(struct directory_apply *a, struct erasure *erasure)
+{
+	erasure->step = ERASURE_WIPING;
+	erasure->wipe_index = a->at->index;
+	erasure->addresses = SLICE_NONE;
+	put(a, *erasure);
+	wipe_put_request(a, slice_str(arena_printf(
+				    a->arena, "%" PRIu64 "-%" PRIx64,
+				    a->command->proposed_at_ms, a->at->index)));
 }
 
 static enum err advance(struct directory_apply *a,
@@ -248,7 +277,8 @@ static enum err advance(struct directory_apply *a,
 
 	if (!erasure_find(a->txn, command->erasure.id, &erasure))
 		return ERR_NOTFOUND;
-	if (erasure.step != command->from)
+	if (erasure.step != command->from ||
+	    erasure.wipe_index > command->erasure.wipe_index)
 		return ERR_STALE;
 	if (command->erasure.step >= ERASURE_WIPING &&
 	    (!undo_user_is_removed(a->txn, erasure.id) ||
@@ -261,9 +291,13 @@ static enum err advance(struct directory_apply *a,
 	erasure.bucket_due_ms = command->erasure.bucket_due_ms;
 	if (erasure.step >= ERASURE_WIPING && command->from < ERASURE_WIPING)
 		end_deletion(a, &erasure);
-	if (erasure.step > ERASURE_WIPING)
-		erasure.addresses = SLICE_NONE;
-	put(a, erasure);
+	if (erasure.step > ERASURE_WIPING && has_alias(&erasure)) {
+		wipe_again(a, &erasure);
+	} else {
+		if (erasure.step > ERASURE_WIPING)
+			erasure.addresses = SLICE_NONE;
+		put(a, erasure);
+	}
 	directory_event(a, DIRECTORY_EVENT_INTENT, 0, SLICE_NONE);
 	return ERR_NONE;
 }

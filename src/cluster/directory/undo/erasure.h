@@ -80,7 +80,9 @@ enum erasure_action {
  * HELD; CANNOT: the mail is on another server; INUSE: it is being migrated.
  *
  * STEP takes id, step, shared, wipe_index and bucket_due_ms. NOTFOUND; STALE:
- * it is not at the step `from`; INUSE: the account is still there, or kept.
+ * it is not at the step `from`, or awaits a later wipe; INUSE: the account is
+ * still there, or kept. With aliases, the first step beyond WIPING only drops
+ * them and requests another wipe.
  *
  * RECORD takes name, time_ms and identities, and changes no user. EXISTS: all
  * of these identities are erased already.

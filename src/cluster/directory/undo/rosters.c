@@ -55,6 +55,13 @@ void undo_roster_replaced(struct directory_apply *a, enum roster_kind kind,
 		undo_row_put(a, outline, now);
 }
 
+/* The row counts only while the alias exists, and a new alias writes it. */
+void undo_alias_forget(struct directory_apply *a, struct slice name)
+{
+	if (!roster_exists(a->txn, ROSTER_ALIAS, name))
+		undo_row_del(a, key_of(ROSTER_ALIAS, name));
+}
+
 static void copy_row(struct directory_apply *a, struct store_key from,
 		     struct store_key to)
 {

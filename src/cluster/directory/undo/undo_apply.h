@@ -162,6 +162,9 @@ bool undo_name_is_reserved(struct store_txn *txn, struct slice name);
 void undo_roster_replaced(struct directory_apply *a, enum roster_kind kind,
 			  struct slice name);
 
+/* Leaves no trace of the name, unless it is an alias now. */
+void undo_alias_forget(struct directory_apply *a, struct slice name);
+
 /* A roster was renamed, and means what it meant. */
 void undo_roster_moved(struct directory_apply *a, enum roster_kind kind,
 		       struct slice from, struct slice to);

@@ -147,7 +147,16 @@ Test(erasure, it_keeps_the_own_addresses_until_the_nodes_have_wiped)
 	cr_assert_eq(step(ERASURE_COUNTING, ERASURE_DELETING), ERR_STALE);
 	cr_assert(erasure_next(machine_ask(&d.m), 0, true, &erasure));
 	cr_assert(slice_eq(erasure.addresses, own));
+	/* The alias takes a second wipe, which a late runner cannot skip. */
 	cr_assert_eq(step(ERASURE_WIPING, ERASURE_DONE), ERR_NONE);
+	cr_assert_eq(step(ERASURE_WIPING, ERASURE_DONE), ERR_STALE);
+	cr_assert(erasure_next(machine_ask(&d.m), 0, true, &erasure));
+	cr_assert_eq(APPLY(USER_ERASE, user_erase, .action = ERASURE_STEP,
+			   .from = ERASURE_WIPING,
+			   .erasure = { .id = ann,
+					.step = ERASURE_DONE,
+					.wipe_index = erasure.wipe_index }),
+		     ERR_NONE);
 	cr_assert_not(erasure_next(machine_ask(&d.m), 0, true, &erasure));
 	cr_assert(erasure_find(machine_ask(&d.m), ann, &erasure));
 	cr_assert_eq(erasure.addresses.len, 0);
