@@ -37,14 +37,15 @@ static struct flow_next check_after(struct flow *flow)
 	return flow_end(flow, ERR_NONE);
 }
 
-void admin_wipe_before(struct admin_call *call, admin_step *next)
+struct flow_next admin_wipe_before(struct flow *flow, unsigned next)
 {
 	static const struct flow_step steps[] = {
 		[REQUEST] = { "request a wipe", request, THEN(CHECK) },
 		[CHECK] = { "check it", check_before, THEN_END, TAKES_ERRORS },
 	};
+	static const struct flow_table table = FLOW_TABLE("a request", steps);
 
-	admin_start(call, steps, ARRAY_LEN(steps), next);
+	return flow_call(flow, &table, next);
 }
 
 void admin_wipe_after(struct admin_call *call, admin_step *next)

@@ -8,8 +8,8 @@
 
 #include "server/admin/admin_call.h"
 
-/* Goes on at `next`, or fails the call. */
-void admin_wipe_before(struct admin_call *call, admin_step *next);
+/* Once the command has found its mailboxes. A failure is a refusal. */
+must_use struct flow_next admin_wipe_before(struct flow *flow, unsigned next);
 
 /* Goes on at `next`, with `call->flow.err` as it is. Adds any shortfall. */
 void admin_wipe_after(struct admin_call *call, admin_step *next);

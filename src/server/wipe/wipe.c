@@ -20,7 +20,7 @@
 
 #define FIRST_MS 10000 /* after the start */
 #define RETRY_MS 60000
-#define RETRY_MAX_MS (60 * RETRY_MS)
+#define CHEAP_RETRY_MAX_MS HOUR_MS /* other retries back off to a day */
 
 #define POLL_MS 20
 #define WAIT_MAX_MS TUNED(wipe_wait_ms, 600000)
@@ -322,6 +322,15 @@ static struct flow_next report(struct flow *flow)
 	return wipe_report_put(flow, result, REPORTED);
 }
 
+/* Then a retry reads all bodies or tables again. */
+static bool has_failed_to_copy(const struct wipe *wipe)
+{
+	const uint32_t costly = 1u << STAGE_BODIES | 1u << STAGE_TABLES;
+
+	return wipe->next_stage == STAGES &&
+	       (wipe->stages_done & costly) != costly;
+}
+
 static struct flow_next reported(struct flow *flow)
 {
 	struct wipe *wipe = flow->owner;
@@ -335,6 +344,8 @@ static struct flow_next reported(struct flow *flow)
 	}
 	LOG_WARN("wipe: this node may still have destroyed mail: %s", remedy);
 	job_fail(&wipe->job, ERR_BUSY, "%s", remedy);
+	if (!has_failed_to_copy(wipe))
+		job_run_within(&wipe->job, CHEAP_RETRY_MAX_MS);
 	return flow_end(flow, ERR_NONE);
 }
 
@@ -380,7 +391,6 @@ const struct job_type wipe_job = {
 	.every_ms = DAY_MS,
 	.knob = "wipe_ms",
 	.retry_ms = RETRY_MS,
-	.longest_ms = RETRY_MAX_MS,
 	.duty_percent = 50,
 	.end = end,
 	.fini = fini,

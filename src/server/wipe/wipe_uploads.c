@@ -2,6 +2,7 @@
  * While any member is due for a wipe, this job cancels the operations that this
  * node has abandoned. Their holds would keep bodies on the group's replicas.
  */
+#include "base/mem.h"
 #include "node/core/node_read.h"
 #include "node/core/remotes.h"
 #include "raft/replica/requests/abandoned.h"
@@ -10,52 +11,57 @@
 #define CANCEL_EVERY_MS 5000
 #define LOOK_AFTER_MS 1000 /* a change of the directory */
 
+/* Each group has its own: without a majority, a CANCEL gets no answer. */
+struct cancel {
+	struct proposal proposal;
+	struct proposer *proposer;
+	struct list link;
+};
+
 struct uploads {
 	struct job job;
-	unsigned place; /* among the node's proposers */
+	struct list cancels; /* those under way */
 };
 
-enum {
-	CANCEL,
-	CANCELLED
-};
-
+/* A group that has refused is tried again by the next run. */
 static void answered(struct proposal *proposal)
 {
-	flow_resume(proposal->owner, proposal->err);
+	struct cancel *cancel = container_of(proposal, struct cancel, proposal);
+	const struct job *job = proposal->owner;
+
+	if (proposal->recorded && !job->is_stopped) {
+		proposer_cancel_abandoned(cancel->proposer, proposal, answered);
+		return;
+	}
+	list_remove(&cancel->link);
+	proposal_fini(proposal);
+	mem_free(cancel);
 }
 
-static struct flow_next cancel(struct flow *flow)
+static void begin_cancel(struct uploads *uploads, struct proposer *proposer)
 {
-	const struct uploads *uploads = flow->owner;
-	struct remotes *remotes = flow->node->remotes;
-	struct proposer *proposer =
-		remotes ? remotes_proposer_at(remotes, uploads->place) : NULL;
+	struct cancel *cancel;
 
-	if (!proposer || uploads->job.is_stopped)
-		return flow_end(flow, ERR_NONE);
-	(void)flow_command(flow);
-	proposer_cancel_abandoned(proposer, &flow->proposal, answered);
-	return flow_wait(CANCELLED);
+	LIST_FOREACH (&uploads->cancels, it)
+		if (LIST_ENTRY(it, struct cancel, link)->proposer == proposer)
+			return;
+	cancel = mem_zalloc(1, sizeof(*cancel));
+	cancel->proposer = proposer;
+	list_append(&uploads->cancels, &cancel->link);
+	proposal_init(&cancel->proposal, uploads->job.flow.home, &uploads->job);
+	proposer_cancel_abandoned(proposer, &cancel->proposal, answered);
 }
 
-/* A group that does not answer is tried again by the next run. */
-static struct flow_next cancelled(struct flow *flow)
+static enum err run(struct job *job)
 {
-	struct uploads *uploads = flow->owner;
+	struct remotes *remotes = job->node->remotes;
+	struct proposer *proposer;
 
-	uploads->place += !flow->proposal.recorded;
-	return flow_go(flow, CANCEL);
+	for (unsigned n = 0;
+	     remotes && (proposer = remotes_proposer_at(remotes, n)); n++)
+		begin_cancel(job->state, proposer);
+	return ERR_NONE;
 }
-
-static const struct flow_step steps[] = {
-	[CANCEL] = { "cancel an operation", cancel, THEN(CANCELLED),
-		     WAITS_LONG },
-	[CANCELLED] = { "choose the next", cancelled, THEN(CANCEL),
-			TAKES_ERRORS },
-};
-
-static const struct flow_table table = FLOW_TABLE("abandoned uploads", steps);
 
 static bool some_member_is_due(struct job *job)
 {
@@ -71,20 +77,28 @@ static bool some_member_is_due(struct job *job)
 	return is_due;
 }
 
-static void begin(struct job *job)
+static void init(struct job *job)
 {
 	struct uploads *uploads = job->state;
 
-	uploads->place = 0;
+	list_init(&uploads->cancels);
+}
+
+static bool is_busy(struct job *job)
+{
+	struct uploads *uploads = job->state;
+
+	return !list_empty(&uploads->cancels);
 }
 
 const struct job_type wipe_uploads_job = {
 	.name = "abandoned-uploads",
 	JOB_STATE(struct uploads),
-	.table = &table,
+	.run = run,
 	.is_wanted = some_member_is_due,
 	.rouses = JOB_ON(DIRECTORY_ADVANCED),
 	.every_ms = CANCEL_EVERY_MS,
 	.gather_ms = LOOK_AFTER_MS,
-	.begin = begin,
+	.init = init,
+	.is_busy = is_busy,
 };

@@ -4,7 +4,9 @@
 import base64
 import contextlib
 import random
+import signal
 import threading
+import time
 from pathlib import Path
 
 import cluster
@@ -166,6 +168,13 @@ def purges_request_a_wipe_and_previews_do_not():
             ok(john.delete("Old"))
         purge = ("mailbox", "purge", "--user", "john", "Old")
         node.ctl(*purge, "--dry-run")
+        for words in (
+            "mailbox purge --user john Typo",
+            "message unexpunge --user john --mailbox Typo --purge",
+            "message expunge --user john --mailbox Typo --no-keep ALL",
+        ):
+            done = node.run_ctl(*words.split(), "--yes")
+            assert done.returncode == 1 and "Typo" in done.stderr, done
         assert "wiped" not in node.sweep()
         assert_found(node, "bodies", "g")
         node.ctl(*purge, "--yes")
@@ -356,7 +365,7 @@ def a_replica_in_quarantine_stays_and_is_reported():
         destroy(node)
         assert_falls_short(node, "quarantine/")
         before = inodes(node)
-        assert_falls_short(node, "quarantine/")
+        assert hours_to_retry(node, "quarantine/") < 1.1
         assert inodes(node) == before, "a second try has copied files again"
         replica.rmdir()
         wipe(node)
@@ -380,6 +389,33 @@ def new_requests_do_not_hide_that_a_wipe_is_overdue():
         replica.rmdir()
         wipe(node)
         assert not node.ctl("status")["troubles"]
+
+
+@test
+def new_requests_do_not_hide_a_node_that_is_down():
+    env = {"MURDER_TUNE": "wipe_overdue_ms=5000"}
+    with cluster.Cluster(1, "mail_groups = 1;", env=env) as nodes:
+        node, frontend = nodes[0], nodes.add_frontend()
+        node.user("john")
+        frontend.kill()
+        request = "message", "expunge", "--all", "--no-keep", "--yes", "ALL"
+        node.ctl(*request)
+        await_trouble(node, "wipe_overdue")
+        node.ctl(*request)
+        status = node.try_ctl("status")[1]
+        (late,) = (t for t in status["troubles"] if t["kind"] == "wipe_overdue")
+        assert "n2" in late["problem"], late
+        frontend.start(init=False)
+        until(lambda: frontend.try_ctl("sweep")[0] == 0, frontend.diagnosis)
+        until(lambda: "not_wiped" not in node.sweep(), node.diagnosis)
+
+
+def hours_to_retry(node, why):
+    """After so many failures that the back-off is above two hours."""
+    for _ in range(10):
+        assert_falls_short(node, why)
+    (job,) = (j for j in node.ctl("job", "list")["jobs"] if j["name"] == "wipe")
+    return (job["next_run_ms"] / 1000 - time.time()) / 3600
 
 
 @test
@@ -444,7 +480,7 @@ def an_upload_without_an_outcome_is_reported():
             frontend.imap("john").append("INBOX", None, None, secret("large"))
         assert exit_status(frontend.process) == CRASHED
         destroy(nodes[0])
-        assert_falls_short(nodes[0], "an upload")
+        assert hours_to_retry(nodes[0], "an upload") > 2
         assert traces.find(nodes[0], [traces.needle("large")])
         frontend.start(init=False)
         until(lambda: nodes[0].try_ctl("sweep")[0] == 0, nodes[0].diagnosis)
@@ -459,18 +495,48 @@ def an_upload_that_a_quiet_frontend_has_abandoned_goes():
         nodes.user("jane")
         others = fill(nodes[0])
         frontend = nodes.add_frontend()
-        word = traces.needle("abandoned")
-        text = b"Subject: x\r\n\r\n" + word + murder.noise(1, 200000)
-        imap = frontend.imap("john")
-        imap.send(b"a APPEND INBOX {%d}\r\n" % len(text))
-        assert imap.readline().startswith(b"+")
-        imap.send(text + b" {9}\r\n")  # the second message never comes
-        until(lambda: traces.find(nodes[0], [word]), nodes[0].diagnosis)
-        imap.shutdown()
+        word = abandon_upload(frontend, "john", nodes[0])
         destroy(nodes[0])
         wipe(nodes[0])
         assert not traces.find(nodes[0], [word])
         assert_whole(frontend, others)
+
+
+def abandon_upload(frontend, user, holder):
+    """Returns the word that stays on the holder's disk."""
+    word = traces.needle("abandoned " + user)
+    text = b"Subject: x\r\n\r\n" + word + murder.noise(1, 200000)
+    imap = frontend.imap(user)
+    imap.send(b"a APPEND INBOX {%d}\r\n" % len(text))
+    assert imap.readline().startswith(b"+")
+    imap.send(text + b" {9}\r\n")  # the second message never comes
+    until(lambda: traces.find(holder, [word]), holder.diagnosis)
+    imap.shutdown()
+    return word
+
+
+@test
+def a_silent_group_does_not_keep_the_uploads_of_another():
+    with cluster.Cluster(1, "mail_groups = 1;", env=ENV) as nodes:
+        first, second = nodes[0], nodes.new_node()
+        first.ctl("group", "set", "all", "--replicas", "1")
+        nodes.join(second)
+        nodes.settle()
+        for user, group in ("john", "2"), ("jane", "1"):
+            first.user(user)
+            first.ctl("user", "move", user, group)
+        until(lambda: nodes.leader(2) is second, nodes.status)
+        frontend = nodes.add_frontend()
+        abandon_upload(frontend, "john", second)
+        word = abandon_upload(frontend, "jane", first)
+        second.process.send_signal(signal.SIGSTOP)
+        try:
+            first.ctl("message", "expunge", "--user", "jane", "--no-keep",
+                      "--yes", "SEEN")
+            assert first.sweep()["wiped"]
+            assert not traces.find(first, [word])
+        finally:
+            second.process.send_signal(signal.SIGCONT)
 
 
 @test

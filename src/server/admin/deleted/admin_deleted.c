@@ -152,7 +152,8 @@ static struct flow_next check(struct flow *flow)
 			"a mail folder, calendar or address book needs a "
 			"new name of its own kind, such as "
 			"user.jane.#calendars/Old, without '~'");
-	return flow_go(flow, job->purges ? PROPOSE : OWNER);
+	return job->purges ? admin_wipe_before(flow, PROPOSE)
+			   : flow_go(flow, OWNER);
 }
 
 /* ---- the commands ---- */
@@ -713,11 +714,6 @@ static void purged(struct admin_call *call)
 	admin_wipe_after(call, finish);
 }
 
-static void purge(struct admin_call *call)
-{
-	admin_start(call, steps, ARRAY_LEN(steps), purged);
-}
-
 /* ---- arguments ---- */
 
 /* Returns what is wrong with them, or NULL. */
@@ -759,7 +755,7 @@ static void begin(struct admin_call *call, bool purges)
 	if (fault)
 		admin_fail(call, ERR_INVALID, "%s", fault);
 	else if (purges && !admin_is_preview(call))
-		admin_wipe_before(call, purge);
+		admin_start(call, steps, ARRAY_LEN(steps), purged);
 	else /* admin_folder_resolve has made the directory current */
 		admin_start(call, steps, ARRAY_LEN(steps), finish);
 }

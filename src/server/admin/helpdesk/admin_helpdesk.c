@@ -50,6 +50,7 @@ struct job {
 	enum err err;      /* why it was cancelled */
 	uint64_t began_ms; /* later mail may have been missed */
 	size_t listed;
+	bool needs_wipe; /* the request before the work is still to come */
 	bool has_enough; /* for the argument "limit"; the rest is cancelled */
 
 	json_t *items;
@@ -180,6 +181,10 @@ static struct flow_next deal(struct flow *flow)
 		job->err = ERR_CANCELLED;
 	if (job->err)
 		atomic_store(&job->command.cancelled, true);
+	if (!job->err && job->needs_wipe && !list_empty(&job->waiting)) {
+		job->needs_wipe = false;
+		return admin_wipe_before(flow, DEAL);
+	}
 	fill_lanes(job);
 	if (!job->err && list_empty(&job->waiting) && !job->selection.ended)
 		return flow_read_on_worker(flow, 0, read_selection, DEAL);
@@ -343,12 +348,12 @@ static void finish(struct admin_call *call)
 
 static void destroyed(struct admin_call *call)
 {
-	admin_wipe_after(call, finish);
-}
+	const struct job *job = call->state;
 
-static void destroy(struct admin_call *call)
-{
-	admin_start(call, steps, ARRAY_LEN(steps), destroyed);
+	if (job->needs_wipe) /* it has found no mailbox */
+		finish(call);
+	else
+		admin_wipe_after(call, finish);
 }
 
 /* ---- arguments ---- */
@@ -527,6 +532,7 @@ static void start(struct admin_call *call, enum lane_action action,
 	command->page_ready = page_ready;
 	command->except = admin_text_or_none(call, "except");
 	job->call = call;
+	job->needs_wipe = command->keeps_nothing && !command->only_counts;
 	command->pull = new_pull_id(job);
 	job->began_ms = node_time_ms(call->node);
 	job->key = command->only_counts ? "mailboxes" : key;
@@ -540,8 +546,8 @@ static void start(struct admin_call *call, enum lane_action action,
 	else if (!check_query(call, action, command->query) ||
 		 !check_exceptions(call, command->except))
 		return;
-	else if (command->keeps_nothing && !command->only_counts)
-		admin_wipe_before(call, destroy);
+	else if (job->needs_wipe)
+		admin_start(call, steps, ARRAY_LEN(steps), destroyed);
 	else
 		admin_start(call, steps, ARRAY_LEN(steps), finish);
 }

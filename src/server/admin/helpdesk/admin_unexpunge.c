@@ -156,8 +156,12 @@ static struct flow_next find(struct flow *flow)
 static struct flow_next check(struct flow *flow)
 {
 	struct slice name = admin_name(flow->owner);
+	struct job *job = admin_state(flow);
 
-	if (box_count(admin_state(flow)) > 0)
+	if (box_count(job) > 0 && job->action == UNEXPUNGE_PURGE &&
+	    !admin_is_preview(flow->owner))
+		return admin_wipe_before(flow, READ);
+	if (box_count(job) > 0)
 		return flow_go(flow, READ);
 	if (is_for_all(admin_state(flow)))
 		return flow_end(flow, ERR_NONE);
@@ -730,11 +734,6 @@ static void purged(struct admin_call *call)
 	admin_wipe_after(call, finish);
 }
 
-static void purge(struct admin_call *call)
-{
-	admin_start(call, steps, ARRAY_LEN(steps), purged);
-}
-
 /* ---- arguments ---- */
 
 /* False: it is no time. An absent one leaves *ms_r as it is. */
@@ -868,7 +867,7 @@ void admin_unexpunge(struct admin_call *call)
 			   "is finished; select with --cause admin and --since "
 			   "instead");
 	else if (job->action == UNEXPUNGE_PURGE && !admin_is_preview(call))
-		admin_wipe_before(call, purge);
+		admin_start(call, steps, ARRAY_LEN(steps), purged);
 	else
 		admin_start(call, steps, ARRAY_LEN(steps), finish);
 }
