@@ -278,7 +278,8 @@ def the_administrator_is_promised_only_what_happens() -> None:
             page.await_text("#view h1", user)
             choose(page, "Remove")
             shown = page.await_text("dialog", words)
-            assert ("undone for" in shown) != ("cannot be undone" in shown), shown
+            assert ("undone for" in shown) != (
+                "cannot be undone" in shown), shown
             choose(page, "Cancel")
 
         go(page, "queue")

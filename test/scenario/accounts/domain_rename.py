@@ -422,7 +422,7 @@ def the_history_is_found_under_all_names_of_the_domain():
     with new_node() as node:
         fill(node)
         domains = OLD, "between.test", NEW
-        for old, new in zip(domains, domains[1:]):
+        for old, new in zip(domains, domains[1:], strict=False):
             node.ctl("domain", "rename", old, new)
             for local in "ann", "+news":
                 assert deliver(node, f"{local}@{new}") == 250

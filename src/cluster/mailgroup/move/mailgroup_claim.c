@@ -13,6 +13,8 @@
  *
  * "Model step" is a step of test/model/move.pml: change it there first.
  */
+#include "cluster/mailgroup/move/mailgroup_claim.h"
+
 #include "base/compare.h"
 #include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_backup.h"

@@ -146,8 +146,9 @@ enum err alias_expand_list(const struct settings *settings,
 }
 
 _Static_assert(ALIAS_USERS_MAX == 1000 && LIST_MEMBERS_MAX == 50000 &&
-		       ALIAS_NESTED_MAX == 100 && ALIAS_FOLDERS_MAX == 100,
+		       ALIAS_NESTED_MAX == 100,
 	       "alias_explain_error names the limits");
+_Static_assert(ALIAS_FOLDERS_MAX == 100, "it names this one too");
 
 const char *alias_explain_error(enum err err, bool is_list)
 {
