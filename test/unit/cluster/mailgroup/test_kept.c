@@ -108,7 +108,7 @@ Test(kept, a_long_deleter_is_cut_and_not_dropped)
 {
 	struct buf part = { 0 };
 	struct buf text = { 0 };
-	struct mailgroup_deleter deleter;
+	struct mailgroup_deleter deleter = { .pull = SLICE_NONE };
 
 	buf_add_str(&part, "x");
 	while (part.len < MAILGROUP_DELETER_MAX)
