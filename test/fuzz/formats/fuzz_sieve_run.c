@@ -164,9 +164,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	struct slice sender = slice_cut(&in, '\f');
 	struct sieve_script *const scripts[] = { script, script };
-	const struct sieve_message message = { in, in.len, sender,
+	const struct sieve_message message = { in,
+					       in.len,
+					       sender,
 					       SLICE_LIT("me+x@example.org"),
-					       SLICE_LIT("Cc") };
+					       SLICE_LIT("Cc"),
+					       SLICE_LIT("old@example.org") };
 	const struct sieve_env env = { .host = &host,
 				       .arg = script,
 				       .spam.header = "X-Spam: =(.*)",

@@ -48,10 +48,10 @@ static void to_sieve(struct slice question, struct slice bytes)
 {
 	static const struct sieve_host host;
 	const struct sieve_env env = { .host = &host, .redirects_max = 1 };
-	const struct sieve_message message = { SLICE_LIT(MESSAGE),
-					       strlen(MESSAGE),
-					       SLICE_LIT("a@b"),
-					       SLICE_LIT("c@d"), SLICE_NONE };
+	const struct sieve_message message = {
+		SLICE_LIT(MESSAGE), strlen(MESSAGE), SLICE_LIT("a@b"),
+		SLICE_LIT("c@d"),   SLICE_NONE,      SLICE_NONE
+	};
 	struct sieve_result result = { 0 };
 	struct sieve_script *script;
 	struct sieve_call call = { .scripts = &script,
