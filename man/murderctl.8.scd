@@ -469,7 +469,7 @@ the local node.
 	built without such a spare, exit with 0 and a warning. The default is this node.
 
 	*--wait* waits until that is so, and fails after 20 seconds without a majority.
-	From feature level 27 it takes a lease: no other node passes until this one has
+	It takes a lease: no other node passes until this one has
 	restarted, or for 30 seconds.
 
 *node drain* [_name_] [*--no-wait*]
@@ -952,7 +952,7 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	erasure, and *restore* leaves the user out. It cannot be undone. A user who is
 	on hold, on a foreign backend or in a migration is refused. *--id* chooses
 	among several users who have had the name. A cluster records up to 100,000
-	erasures. Needs feature level 27.
+	erasures.
 
 	The command waits while nodes work on it, for at most ten minutes a step, and
 	then reports. The cluster finishes by itself, and repeating the command only
@@ -1226,7 +1226,6 @@ shared mailbox of that name exists.
 
 	*--pull* selects what one run of *message expunge* has removed, by default in all
 	folders. *--pulls* lists the runs whose messages are still kept, newest first.
-	Both need feature level 27, and know no run from before it.
 
 	*--list* describes up to 10,000 messages and changes nothing. *--purge*
 	destroys the messages instead.
