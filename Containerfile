@@ -3,7 +3,8 @@
 #     podman build --format docker -t murder .
 #
 # With --build-context package=DIR, it installs the murder_*.deb of that folder
-# and compiles nothing. The targets haproxy and postfix are for deploy/compose.
+# and compiles nothing. The target site is for deploy/site, and the targets
+# haproxy and postfix are for deploy/compose.
 
 # A ready package must have been built for the same release.
 ARG BASE=debian:13-slim
@@ -54,7 +55,7 @@ ENV MAIL_CONFIG=/run/postfix
 VOLUME /var/spool/postfix
 CMD ["murder-postfix"]
 
-FROM common AS murder
+FROM common AS installed
 ARG DEBIAN_FRONTEND=noninteractive
 COPY --from=package /murder_*.deb /tmp/
 # The group root may write too: a container with any other uid has that group.
@@ -65,6 +66,28 @@ RUN apt-get update \
     && usermod --uid 10143 murder \
     && install -d -o murder -g root -m 770 /var/lib/murder \
         /var/lib/murder-setup /var/lib/murder-tls /var/backups/murder
+
+FROM installed AS site
+ARG DEBIAN_FRONTEND=noninteractive
+RUN echo 'postfix postfix/main_mailer_type select No configuration' \
+        | debconf-set-selections \
+    && apt-get update \
+    && apt-get install -y --no-install-recommends curl haproxy iproute2 \
+        keepalived libsasl2-modules openssl postfix postsrsd python3 \
+        redis-server rspamd \
+    && apt-get clean && rm -rf /var/lib/apt/lists/* /etc/postsrsd.secret \
+        /etc/ssl/private/* /etc/ssl/certs/ssl-cert-snakeoil.pem
+COPY --chmod=644 deploy/image/main.cf deploy/image/master.cf /etc/postfix/
+COPY deploy/site /usr/share/murder-site
+RUN cd /usr/share/murder-site && chmod -R u=rwX,go=rX . \
+    && cp -r rspamd /etc/ && rm -r /etc/rspamd/override.d \
+    && ln -s /etc/murder-site/rspamd /etc/rspamd/override.d \
+    && ln -sf /etc/murder-site/murderd.conf /etc/murder/ \
+    && ln -s /usr/share/murder-site/murder-site /usr/local/bin/
+ENV MAIL_CONFIG=/run/postfix TMPDIR=/tmp
+ENTRYPOINT ["tini", "--", "murder-site"]
+
+FROM installed AS murder
 COPY --chmod=644 deploy/image/murderd.conf /etc/murder/
 COPY --chmod=755 deploy/image/murder-entrypoint deploy/image/murder-health \
     deploy/image/murder-compose /usr/local/bin/

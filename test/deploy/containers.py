@@ -99,16 +99,22 @@ def folder() -> Path:
     return Path(os.environ[INSIDE], "files")
 
 
-def use_storage(where: Path, images: str = "") -> None:
-    """Points podman, in all later commands, to `where` and to no registry."""
+def storage(where: Path, images: str = "") -> dict[str, str]:
+    """The variables that point podman to `where` and to no registry."""
     where.mkdir(parents=True, exist_ok=True)
+    variables = {}
     for variable, text in (("CONTAINERS_CONF", ENGINE),
                            ("CONTAINERS_STORAGE_CONF", STORAGE),
                            ("CONTAINERS_REGISTRIES_CONF", "")):
         path = where / variable.lower()
         fresh = path.with_suffix(f".{os.getpid()}")
         fresh.write_text(text.format(folder=where, images=images))
-        os.environ[variable] = str(fresh.replace(path))
+        variables[variable] = str(fresh.replace(path))
+    return variables
+
+
+def use_storage(where: Path, images: str = "") -> None:
+    os.environ.update(storage(where, images))
 
 
 @contextlib.contextmanager
@@ -182,7 +188,7 @@ def make_stand_in(programs: list[Path], where: Path) -> None:
 
 def build_target(target: str) -> None:
     options = ("--build-arg", f"BASE={BASE}", "--target", target)
-    if target != "murder":
+    if target not in ("murder", "site"):
         build(image(target), ROOT, *options)
         return
     with scratch() as where:
@@ -194,11 +200,12 @@ def build_target(target: str) -> None:
         programs = [Path(os.environ["MURDER_BUILD"], name).resolve()
                     for name in PROGRAMS]
         make_stand_in(programs, where)
-        build(image("empty"), ROOT, *options)
+        build(image("empty-" + target), ROOT, *options)
         for program in programs:
             run("strip", "-o", where / program.name, program)
         (where / "Containerfile").write_text(
-            f"FROM {image('empty')}\nCOPY {' '.join(PROGRAMS)} /usr/sbin/\n")
+            f"FROM {image('empty-' + target)}\n"
+            f"COPY {' '.join(PROGRAMS)} /usr/sbin/\n")
         build(image(target), where)
 
 

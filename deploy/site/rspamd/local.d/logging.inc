@@ -1,0 +1,2 @@
+type = "console";
+level = "notice";

@@ -1,0 +1,1 @@
+bind_socket = "/run/site/rspamd/learn mode=0666";

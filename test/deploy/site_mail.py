@@ -1,0 +1,300 @@
+#!/usr/bin/env python3
+"""What a site of deploy/site signs, files as spam, forwards and refuses."""
+
+import functools
+import imaplib
+import json
+import re
+import smtplib
+import socket
+import ssl
+import statistics
+from collections.abc import Callable
+
+import containers
+import outside
+import site_harness
+from compose_site import ANY_CERTIFICATE
+from containers import run
+from machines import OUTSIDE
+from outside import REMOTE, signer
+from polling import until
+from site_harness import (
+    BOSS,
+    DOMAIN,
+    JANE,
+    PASSWORD,
+    POSTMASTER,
+    STRANGER,
+    imap,
+    message,
+    smtp,
+    submission,
+)
+
+containers.enter("site")
+site = site_harness.Site()
+test, first, remote = site.test, site.first, site.remote
+AWAY = "jane@" + REMOTE
+# rspamd takes the word of a filter before it.
+SPAM = ("X-Spam-Flag: YES", "X-Spam: No")
+
+
+def refusal(send: Callable[[], object]) -> int:
+    try:
+        send()
+    except smtplib.SMTPRecipientsRefused as error:
+        return next(iter(error.recipients.values()))[0]
+    except smtplib.SMTPResponseException as error:
+        return error.smtp_code
+    return 0
+
+
+def submit(text: str, to: str = STRANGER, user: str = JANE, at: int = 0) -> None:
+    with submission(site.servers[at].address, user) as client:
+        client.sendmail(user, to, text)
+
+
+@functools.cache
+def forwarder() -> str:
+    """A user who keeps a copy of all mail, and forwards it to AWAY."""
+    user = "forwarder@" + DOMAIN
+    first.ctl("user", "add", user, stdin=PASSWORD)
+    first.ctl("sieve", "put", user, "main", "/dev/stdin", "--activate",
+              stdin=f'require "copy"; redirect :copy "{AWAY}";')
+    return user
+
+
+def await_empty_queues() -> None:
+    until(lambda: json.loads(first.ctl("--json", "queue", "list"))["messages"],
+          accept=lambda messages: not messages, interval=1)
+    for server in site.servers:
+        until(functools.partial(server.execute, "murder-postfix", "postqueue",
+                                "-j"), accept=lambda text: not text, interval=1)
+
+
+@test
+def each_server_takes_mail_and_signs_with_the_same_key() -> None:
+    for at, server in enumerate(site.servers):
+        mark, text = message(STRANGER, JANE)
+        site.receive(text, at=server)
+        folder, stored = site.folder_of(mark)
+        assert folder == "INBOX" and f"[{OUTSIDE}]".encode() in stored, stored
+        assert not signer(stored)
+        mark, text = message(f"Jane <{JANE}>", STRANGER)
+        submit(text, at=at)
+        mail = remote.await_mail(mark)
+        assert (mail.client, mail.sender) == (server.address, JANE), mail
+        assert (signer(mail.text), outside.spf(mail)) == (DOMAIN, "pass")
+    first.ctl("dns", DOMAIN, "--check")
+    delays = [float(delay) for server in site.servers for delay in re.findall(
+        r"postfix/lmtp.* delay=([\d.]+)", server.log("murder-postfix"))]
+    print(f"# in Postfix's queue: median {statistics.median(delays)} s, "
+          f"longest {max(delays)} s, of {len(delays)}")
+
+
+@test
+def a_further_domain_has_its_own_key_which_can_be_rotated() -> None:
+    other, user = "example.com", "kim@example.com"
+    first.ctl("domain", "add", other)
+    first.ctl("user", "add", user, stdin=PASSWORD)
+    selectors = set()
+    for steps in ((), (), ("--switch",)):
+        if selectors:
+            first.ctl("dkim", "rotate", other, *steps)
+        site.dns.publish(other, first.ctl("dns", other))
+        mark, text = message(user, STRANGER)
+        submit(text, user=user, at=1)
+        mail = remote.await_mail(mark)
+        assert (signer(mail.text), mail.sender) == (other, user)
+        selectors.add(re.findall(rb"\bs=([^;]+)", mail.text)[0])
+        assert len(selectors) == 1 + bool(steps), selectors
+
+
+@test
+def a_login_cannot_sign_for_another() -> None:
+    for author, *fields in (
+            (BOSS,), (f"Jane <{BOSS.upper()}>",), (f"{JANE}, {BOSS}",),
+            (JANE, f"From: {BOSS}"), (JANE, f"from : {BOSS}"),
+            (f"<{BOSS}> <{JANE}>",), (f"{BOSS} <{JANE}>",),
+            (f"{BOSS}.",), (f"Team: {BOSS};",), (f'"boss"@{DOMAIN}',),
+            (f"boss (x) @ {DOMAIN}",), (f"nobody@{DOMAIN}",)):
+        text = message(author, STRANGER, *fields)[1]
+        assert refusal(functools.partial(submit, text)) >= 500, (author, fields)
+    for author in (STRANGER, f"{JANE}, {STRANGER}"):
+        mark, text = message(author, STRANGER)
+        submit(text)
+        assert not signer(remote.await_mail(mark).text), author
+    first.ctl("alias", "add", "sales@" + DOMAIN, JANE)
+    for author in ("sales@" + DOMAIN, f"jane+news@{DOMAIN}", JANE.upper(),
+                   f'"Doe, Jane ({JANE})" <{JANE}>', f"{JANE} (Jane)"):
+        mark, text = message(author, STRANGER)
+        submit(text)
+        assert signer(remote.await_mail(mark).text) == DOMAIN, author
+
+
+@test
+def a_forged_sender_goes_to_junk_and_no_further() -> None:
+    user, marks = forwarder(), []
+    for sender, author, *fields in (
+            (STRANGER, BOSS), (BOSS, BOSS), ("", f"The Boss <{BOSS.upper()}>"),
+            (STRANGER, f"{STRANGER}, {BOSS}"),
+            (STRANGER, STRANGER, f"From: {BOSS}"),
+            (STRANGER, BOSS, "X-Spam: No"),
+            (STRANGER, BOSS, "List-Id: <talk.example.com>")):
+        mark, text = message(author, user, *fields)
+        site.receive(text, sender, user)
+        folder, stored = site.folder_of(mark, user)
+        assert folder == "Junk" and not signer(stored), stored
+        marks.append(mark)
+    await_empty_queues()
+    assert not any(map(remote.having, marks))
+
+
+@test
+def own_mail_may_return_by_a_list_or_with_its_signature() -> None:
+    user = forwarder()
+    mark, text = message(BOSS, user, f"List-Id: Talk <talk.{REMOTE}>")
+    site.receive(text, "talk-bounces@" + REMOTE, user)
+    assert site.folder_of(mark, user)[0] == "INBOX"
+    assert not signer(remote.await_mail(mark).text)
+    mark, text = message(BOSS, STRANGER)
+    submit(text, user=BOSS)
+    site.receive(remote.await_mail(mark).text.decode(), at=site.servers[2])
+    assert site.folder_of(mark)[0] == "INBOX"
+
+
+@test
+def a_forward_passes_spf_and_only_its_bounce_returns() -> None:
+    first.ctl("alias", "add", "board@" + DOMAIN, JANE, AWAY)
+    for to in (forwarder(), "board@" + DOMAIN):
+        mark, text = message(STRANGER, to)
+        site.receive(text, to=to)
+        mail = remote.await_mail(mark)
+        assert mail.sender.startswith("SRS0=") and mail.recipients == [AWAY], mail
+        assert outside.spf(mail) == "pass" and not signer(mail.text)
+        assert f"From: {STRANGER}".encode() in mail.text
+    for server in site.servers:
+        mark, text = message("mailer-daemon@" + REMOTE, mail.sender)
+        send = functools.partial(site.receive, text, at=server)
+        assert refusal(functools.partial(send, STRANGER, mail.sender)) >= 500
+        assert refusal(functools.partial(
+            send, "", mail.sender.replace("=sam", "=kim"))) >= 500
+        send("", mail.sender)
+        assert remote.await_mail(mark).recipients == [STRANGER]
+
+
+@test
+def spam_goes_to_junk_also_for_an_alias_with_outside_members() -> None:
+    first.ctl("alias", "add", "guests@" + DOMAIN, AWAY)
+    marks = []
+    for to, user in ((forwarder(), forwarder()), ("guests@" + DOMAIN, POSTMASTER)):
+        mark, text = message(STRANGER, to, *SPAM)
+        site.receive(text, to=to)
+        assert site.folder_of(mark, user)[0] == "Junk"
+        marks.append(mark)
+    await_empty_queues()
+    assert not any(map(remote.having, marks))
+
+
+@test
+def what_murder_writes_for_a_user_is_signed() -> None:
+    user = "away@" + DOMAIN
+    first.ctl("user", "add", user, stdin=PASSWORD)
+    first.ctl("sieve", "put", user, "main", "/dev/stdin", "--activate",
+              stdin='require "vacation"; vacation "Gone fishing";')
+    site.receive(message(STRANGER, user)[1], to=user)
+    assert signer(remote.await_mail("Gone fishing").text) == DOMAIN
+
+
+@test
+def it_is_no_open_relay() -> None:
+    for server in site.servers:
+        for to in (AWAY, f"jane%{REMOTE}@{DOMAIN}", f'"{AWAY}"@{DOMAIN}',
+                   f"{REMOTE}!jane@{DOMAIN}", f"@{DOMAIN}:{AWAY}",
+                   f"jane@[{OUTSIDE}]", f"site-probe@{DOMAIN}"):
+            for sender in (STRANGER, JANE, ""):
+                with smtp(server.address) as client:
+                    client.ehlo()
+                    assert not client.has_extn("xclient")
+                    client.mail(sender)
+                    assert client.docmd(f"RCPT TO:<{to}>")[0] >= 400, (sender, to)
+    with smtp(first.address, 587) as client:
+        client.starttls(context=ANY_CERTIFICATE)
+        assert refusal(lambda: client.sendmail(JANE, AWAY, "x")) >= 500
+    assert "454 4.7.1" in first.run(
+        "sh", "-c", f"curl -v smtp://127.0.0.1 --mail-from {JANE} "
+        f"--mail-rcpt {AWAY} -T /etc/hosts 2>&1", check=False)
+
+
+@test
+def only_the_public_ports_are_open_and_the_tunnel_needs_the_secret() -> None:
+    ports = set(re.findall(r"(?:0\.0\.0\.0|\*):(\d+)", first.run("ss", "-Hltn")))
+    assert ports == set("25 80 143 443 465 587 993 2005 2006 4190".split()), ports
+    with socket.create_connection((first.address, 2006), 30) as link:
+        link.sendall(b"PROXY TCP4 192.0.2.9 192.0.2.1 1 2\r\n")
+        try:
+            with ANY_CERTIFICATE.wrap_socket(link, server_hostname="lmtp") as tls:
+                assert tls.recv(100) == b""
+        except ssl.SSLError as error:
+            assert "CERTIFICATE_REQUIRED" in str(error), error
+    with imaplib.IMAP4(first.address) as client:
+        assert "LOGINDISABLED" in client.capabilities
+    assert "murder_check" in first.run("curl", "-sf",
+                                       "http://127.0.0.1:8080/metrics")
+    assert "<html" in first.run("curl", "-skf", "https://127.0.0.1:8444/admin")
+
+
+def lessons() -> list[int]:
+    return [int(re.findall(r"Total learns: (\d+)", server.execute(
+        "murder-rspamd", "rspamc", "-h", "/run/site/rspamd/learn", "stat"))[0])
+            for server in site.servers]
+
+
+@test
+def all_filters_learn_also_one_that_is_down() -> None:
+    before = lessons()
+    site.servers[2].run("podman", "stop", "murder-rspamd")
+    mark, text = message(STRANGER, JANE)
+    site.receive(text, at=site.servers[2])
+    site.folder_of(mark)
+    with imap(site.servers[1].address, JANE) as client:
+        uid = client.uid("SEARCH", "HEADER", "Message-ID", mark)[1][0]
+        assert client.uid("MOVE", uid, "Junk")[0] == "OK"
+    site.servers[2].run("podman", "start", "murder-rspamd")
+    site.await_health()
+    until(lessons, accept=lambda now: now == [n + 1 for n in before], interval=1)
+
+
+def certificates() -> set[str]:
+    return {ssl.get_server_certificate((server.address, port))
+            for server in site.servers for port in (443, 465, 993)}
+
+
+@test
+def one_certificate_serves_all_and_settings_recreate_no_container() -> None:
+    containers_before = first.run("podman", "ps", "--quiet", "--sort=id")
+    assert len(certificates()) == 1
+    pem = run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-noenc", "-days",
+              "90", "-subj", "/CN=mail." + DOMAIN, "-keyout", "-")
+    first.execute("murder", "sh", "-c", "cat >/tmp/new.pem && murderctl "
+                  "certificate install /tmp/new.pem /tmp/new.pem", stdin=pem)
+    until(certificates, interval=1,
+          accept=lambda found: len(found) == 1 and found.pop() in pem)
+    with open(first.settings / "main.cf", "a", encoding="utf-8") as file:
+        file.write("smtpd_banner = $myhostname\r\n  is here\r\n")
+    first.run("podman", "restart", "murder-postfix")
+    until(lambda: smtplib.SMTP().connect(first.address)[1], interval=1,
+          accept=lambda banner: banner.split() == b"mx1.example.org is here".split())
+    for server in site.all:
+        (server.settings / "sieve/own.sieve").write_text(
+            'require "fileinto"; if exists "X-Own" { fileinto "Junk"; }')
+        server.ctl("reload")
+    site.await_health()
+    mark, text = message(STRANGER, JANE, "X-Own: 1")
+    site.receive(text)
+    assert site.folder_of(mark)[0] == "Junk"
+    assert first.run("podman", "ps", "--quiet", "--sort=id") == containers_before
+
+
+site.tests.run()
