@@ -693,7 +693,7 @@ _/var/lib/murder_
 	- _reserve/_, _\*.spare_: space that the node needs on a full disk
 	- _tls/_: the default certificate and key for clients
 	- _certificate/_: the cluster's certificate and its key
-	- _secrets.key_: the key for second factors and the passwords of backends
+	- _secrets.key_: the key for second factors, DKIM keys and the passwords of backends
 	- _admin.sock_: the default admin socket
 
 # STANDARDS

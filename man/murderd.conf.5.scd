@@ -313,7 +313,8 @@ A service without an address is disabled. If none of *listen.imap*,
 
 *listen.socketmap*
 	Postfix's socketmap protocol, with the maps *recipients*, *senders*,
-	*aliases* and *domains*. Default: none.
+	*aliases*, *domains*, *own* and *dkim*. The last has private keys, and is
+	answered only on a Unix socket without a PROXY header. Default: none.
 
 *listen.policy*
 	Postfix's policy protocol, which refuses mail for full mailboxes at RCPT. It also
@@ -419,6 +420,10 @@ The last three have no effect on a member; use *murderctl node set*.
 	ones first. A port is optional. The schemes are _imaps_, _imap_, _pop3s_,
 	_pop3_, _submissions_, _submission_, _sieve_ and _https_. IMAP and submission
 	are required. Default: none, which turns this off.
+
+	Entries such as "smtp://mx1.example.org" name the hosts that receive and send
+	the site's mail. Clients do not see them. With one, every hosted domain gets a
+	DKIM key, and *murderctl dns* prints the records for mail.
 
 *autoconfig.name*
 	The provider's name, which clients show. Default: the domain of the address.
@@ -1227,10 +1232,14 @@ See _docs/sieve.md_. Use the same values and files on all nodes.
 	The From address of reject notices. Default: _postmaster@_ and *hostname*.
 
 *smtp.relay*
-	The SMTP server, "host:port", that takes all outgoing mail: that of Sieve scripts,
+	The SMTP server, "host:port" or "unix:/PATH", that takes all outgoing mail: that of Sieve scripts,
 	vacation replies, invitations, JMAP submissions, and copies for the outside
 	members of LDAP groups. Without it, a redirected message is kept, no reply is
 	sent, and *reject* refuses in LMTP. Default: none.
+
+	If the relay offers XCLIENT with LOGIN, that names the user of a submission,
+	reply, notification, invitation or reject notice, and takes the place of
+	*smtp.user*. Redirects and the copies of aliases and lists name no user.
 
 *smtp.tls*
 	"none", "starttls" or "implicit". The certificate must be valid for the host

@@ -182,7 +182,14 @@ static enum lmtp_client_event after_xclient(struct lmtp_client *client)
 			     SLICE_LIT(LMTP_LOOP_REPLY)))
 		return fail(client,
 			    "the address leads back to this cluster (a loop)");
-	return client->code / 100 == 2 ? send_lhlo(client) : after_lhlo(client);
+	if (client->has_author && client->code / 100 == 4)
+		return refused(client, "XCLIENT was deferred");
+	if (client->code / 100 != 2)
+		return after_lhlo(client);
+	/* Postfix refuses a second login. */
+	if (client->has_author)
+		secret_fini(&client->plain);
+	return send_lhlo(client);
 }
 
 void lmtp_client_tls_up(struct lmtp_client *client)
@@ -439,6 +446,19 @@ bool lmtp_client_quit(struct lmtp_client *client)
 
 /* ---- life ---- */
 
+/* RFC 3461 section 4. */
+static void add_xtext(struct slice text, struct buf *out)
+{
+	for (size_t i = 0; i < text.len; i++) {
+		uint8_t c = text.data[i];
+
+		if (c < '!' || c > '~' || c == '+' || c == '=')
+			buf_printf(out, "+%02X", c);
+		else
+			buf_add_octet(out, c);
+	}
+}
+
 void lmtp_client_init(struct lmtp_client *client,
 		      const struct lmtp_client_config *config)
 {
@@ -448,6 +468,12 @@ void lmtp_client_init(struct lmtp_client *client,
 	*client = (struct lmtp_client){ .needs_tls = config->starttls,
 					.smtp = config->smtp };
 	buf_add_str(&client->hostname, config->hostname);
+	client->has_author = config->author.len > 0;
+	if (client->has_author) {
+		buf_add_str(xclient, "LOGIN=");
+		add_xtext(config->author, xclient);
+		buf_add_octet(xclient, ' ');
+	}
 	if (config->address)
 		buf_printf(xclient, "ADDR=%s%s PORT=%u ",
 			   strchr(config->address, ':') ? "IPV6:" : "",

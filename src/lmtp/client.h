@@ -35,6 +35,7 @@ struct lmtp_client_config {
 	uint16_t port;
 	unsigned ttl;
 	const char *cluster;
+	struct slice author; /* as LOGIN, which then takes the place of AUTH */
 };
 
 enum lmtp_client_event {
@@ -64,6 +65,7 @@ struct lmtp_client {
 	bool needs_tls;
 	bool smtp;
 	bool sent_xclient;
+	bool has_author;
 	bool at_line_start;
 	bool held_cr; /* ended the last piece, and is not sent yet */
 	struct buf line;

@@ -4,6 +4,7 @@
 #include "mta/socketmap.h"
 
 #include "base/attr.h"
+#include "base/digest.h"
 #include "base/text/ascii.h"
 
 #define LENGTH_DIGITS_MAX 7
@@ -29,6 +30,8 @@ static const char *const map_names[] = {
 	[SOCKETMAP_SENDERS] = "senders",
 	[SOCKETMAP_ALIASES] = "aliases",
 	[SOCKETMAP_DOMAINS] = "domains",
+	[SOCKETMAP_OWN] = "own",
+	[SOCKETMAP_DKIM] = "dkim",
 };
 
 static struct socketmap_session *session_of(struct mta_session *head)
@@ -64,9 +67,9 @@ static void run_request(struct socketmap_session *session)
 		map++;
 	if (map == ARRAY_LEN(map_names)) {
 		reply(session, "PERM",
-		      SLICE_LIT("no such map; use recipients, senders, aliases "
-				"or "
-				"domains"));
+		      SLICE_LIT(
+			      "no such map; use recipients, senders, aliases, "
+			      "domains, own or dkim"));
 	} else if (session->data.len > SOCKETMAP_REQUEST_MAX || !is_key(key)) {
 		reply(session, "NOTFOUND", SLICE_NONE);
 	} else {
@@ -74,6 +77,7 @@ static void run_request(struct socketmap_session *session)
 		session->request.key = key;
 		session->request.err = ERR_NONE;
 		session->request.is_absent = false;
+		session->request.is_denied = false;
 		buf_clear(&session->request.value);
 		mta_session_ask(&session->head, &session->request);
 	}
@@ -85,7 +89,9 @@ static void answered(struct mta_session *head, uint64_t now_ms unused_arg)
 	const struct socketmap_request *request = &session->request;
 	struct slice value = buf_slice(&request->value);
 
-	if (!request->err && request->is_absent)
+	if (request->is_denied)
+		reply(session, "PERM", value);
+	else if (!request->err && request->is_absent)
 		reply(session, "NOTFOUND", SLICE_NONE);
 	else if (value.len > SOCKETMAP_REPLY_MAX - strlen("TEMP "))
 		reply(session, "TEMP", SLICE_LIT("the result is too long"));
@@ -141,7 +147,7 @@ static void fini(struct mta_session *head)
 {
 	struct socketmap_session *session = session_of(head);
 
-	buf_fini(&session->request.value);
+	secret_fini(&session->request.value);
 	buf_fini(&session->data);
 }
 

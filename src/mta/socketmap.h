@@ -23,6 +23,8 @@ enum socketmap_map {
 	SOCKETMAP_SENDERS,
 	SOCKETMAP_ALIASES,
 	SOCKETMAP_DOMAINS,
+	SOCKETMAP_OWN,
+	SOCKETMAP_DKIM,
 };
 
 /* What the session asks its driver. It stays valid until it is answered. */
@@ -30,10 +32,11 @@ struct socketmap_request {
 	enum socketmap_map map;
 	struct slice key; /* not empty, and without control characters */
 
-	/* The answer. Every error is a temporary one. */
+	/* The answer. Every error but a denial is a temporary one. */
 	enum err err;
 	bool is_absent;   /* without an error: the map lacks the key */
-	struct buf value; /* or the reason of a temporary error */
+	bool is_denied;   /* this client may not read the map */
+	struct buf value; /* or the reason of an error or a denial */
 };
 
 /* It closes after `idle_timeout_ms` without a request. */

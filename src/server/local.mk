@@ -70,6 +70,7 @@ include $(srcdir)/src/server/web/page/local.mk
 include $(srcdir)/src/server/web/admin/local.mk
 include $(srcdir)/src/server/web/api/local.mk
 include $(srcdir)/src/server/web/autoconfig/local.mk
+include $(srcdir)/src/server/mail/dkim/local.mk
 include $(srcdir)/src/server/mail/emails/local.mk
 include $(srcdir)/src/server/protocols/jmap/local.mk
 include $(srcdir)/src/server/daemon/local.mk

@@ -14,6 +14,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/directory_setting.c \
 	src/cluster/directory/directory_verify.c \
 	src/cluster/directory/directory_verify.h \
+	src/cluster/directory/secrets/dkim.c \
+	src/cluster/directory/secrets/dkim.h \
 	src/cluster/directory/secrets/secrets.c \
 	src/cluster/directory/secrets/secrets.h \
 	src/cluster/directory/secrets/secrets_key.c \

@@ -112,7 +112,9 @@ static bool check_domain(struct slice text, struct buf *why)
 
 static bool check_server(struct slice text, struct buf *why)
 {
-	return text.data[0] == '/' || has_only(text, OF_SERVER, why);
+	return text.data[0] == '/' ||
+	       slice_has_prefix(text, SLICE_LIT("unix:/")) ||
+	       has_only(text, OF_SERVER, why);
 }
 
 /* Only the host: which schemes and paths work depends on the setting. */

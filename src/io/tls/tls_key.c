@@ -24,6 +24,20 @@ void io_tls_key_make(struct buf *out)
 	EVP_PKEY_free(key);
 }
 
+void io_tls_key_make_rsa(struct buf *pkcs8, struct buf *public)
+{
+	EVP_PKEY *key = EVP_RSA_gen(2048);
+	BIO *secret = BIO_new(BIO_s_secmem());
+	BIO *open = BIO_new(BIO_s_mem());
+
+	MUST(key && secret && open);
+	MUST(i2d_PKCS8PrivateKeyInfo_bio(secret, key) > 0 &&
+	     i2d_PUBKEY_bio(open, key) > 0);
+	tls_bio_take(secret, pkcs8);
+	tls_bio_take(open, public);
+	EVP_PKEY_free(key);
+}
+
 void tls_add_number(const BIGNUM *number, struct buf *out)
 {
 	MUST(BN_bn2binpad(number, buf_reserve(out, IO_TLS_COORDINATE_SIZE),

@@ -1,5 +1,6 @@
 /*
- * P-256 keys in PEM format, and what ACME signs with them. No I/O.
+ * P-256 keys in PEM format, and what ACME signs with them; RSA keys for DKIM.
+ * No I/O.
  */
 #ifndef IO_TLS_KEY_H
 #define IO_TLS_KEY_H
@@ -10,6 +11,9 @@
 
 /* Appends a new private key. */
 void io_tls_key_make(struct buf *out);
+
+/* Appends the halves of a new key of 2048 bits, as DER. For a worker. */
+void io_tls_key_make_rsa(struct buf *pkcs8, struct buf *public);
 
 /* Appends x and y of the public key. False: it is no such private key. */
 bool io_tls_key_point(struct slice key_pem, struct buf *out);

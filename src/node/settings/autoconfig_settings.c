@@ -17,6 +17,7 @@ static const struct autoconfig_server schemes[] = {
 	{ "submission", AUTOCONFIG_SMTP, 587, .starttls = true },
 	{ "sieve", AUTOCONFIG_SIEVE, 4190, .starttls = true },
 	{ "https", AUTOCONFIG_HTTPS, 443, .starttls = false },
+	{ "smtp", AUTOCONFIG_MX, 25, .starttls = true },
 };
 
 bool autoconfig_is_host(struct slice name)
@@ -55,19 +56,33 @@ static bool parse(struct slice url, struct autoconfig_server *server_r)
 	port = server_r->port;
 	if (url.len > 0 && !slice_to_u64(url, UINT16_MAX, &port))
 		return false;
+	if (server_r->protocol == AUTOCONFIG_MX && port != server_r->port)
+		return false;
 	server_r->port = (uint16_t)port;
 	return port > 0 && autoconfig_is_host(server_r->host);
 }
 
-struct autoconfig_servers autoconfig_servers(const struct settings *settings)
+static struct autoconfig_servers select_servers(const struct settings *settings,
+						bool mx)
 {
 	const struct settings_texts *urls = &settings->autoconfig_servers;
 	struct autoconfig_servers servers = { 0 };
 
 	for (unsigned i = 0; i < urls->count; i++)
-		if (parse(slice_str(urls->at[i]), &servers.at[servers.count]))
+		if (parse(slice_str(urls->at[i]), &servers.at[servers.count]) &&
+		    (servers.at[servers.count].protocol == AUTOCONFIG_MX) == mx)
 			servers.count++;
 	return servers;
+}
+
+struct autoconfig_servers autoconfig_servers(const struct settings *settings)
+{
+	return select_servers(settings, false);
+}
+
+struct autoconfig_servers autoconfig_mx_hosts(const struct settings *settings)
+{
+	return select_servers(settings, true);
 }
 
 const struct autoconfig_server *
@@ -96,12 +111,13 @@ void autoconfig_settings_check(const struct settings *settings,
 		buf_printf(&text,
 			   "\"%s\" is not SCHEME://HOST[:PORT] with the scheme "
 			   "imaps, imap, pop3s, pop3, submissions, submission, "
-			   "sieve or https",
+			   "sieve or https, nor smtp://HOST",
 			   urls->at[i]);
 		fault(arg, key, buf_cstr(&text));
 		buf_fini(&text);
 	}
-	if (urls->count == 0 || servers.count < urls->count)
+	if (servers.count == 0 ||
+	    servers.count + autoconfig_mx_hosts(settings).count < urls->count)
 		return;
 	if (!autoconfig_find(&servers, AUTOCONFIG_IMAP) ||
 	    !autoconfig_find(&servers, AUTOCONFIG_SMTP))

@@ -19,6 +19,7 @@ enum autoconfig_protocol {
 	AUTOCONFIG_SMTP,
 	AUTOCONFIG_SIEVE,
 	AUTOCONFIG_HTTPS,
+	AUTOCONFIG_MX, /* for other servers, not for clients */
 };
 
 struct autoconfig_server {
@@ -35,8 +36,11 @@ struct autoconfig_servers {
 	unsigned count;
 };
 
-/* Those of the settings; none if autoconfig is off. */
+/* Those for clients; none if autoconfig is off. */
 struct autoconfig_servers autoconfig_servers(const struct settings *settings);
+
+/* Those that take the site's mail and send it. */
+struct autoconfig_servers autoconfig_mx_hosts(const struct settings *settings);
 
 /* The preferred server of a protocol, or NULL. */
 const struct autoconfig_server *

@@ -21,6 +21,15 @@ unsigned smtp_settings_tls(const struct settings_smtp *smtp)
 	return tls;
 }
 
+struct slice smtp_settings_relay(const struct settings_smtp *smtp)
+{
+	struct slice place = slice_str(smtp->relay);
+
+	if (slice_has_prefix(place, SLICE_LIT("unix:/")))
+		(void)slice_cut(&place, ':');
+	return place;
+}
+
 static void check_paths(const char *key, const struct settings_texts *paths,
 			settings_fault *fault, void *arg)
 {
@@ -89,10 +98,11 @@ void sieve_settings_check(const struct settings *settings,
 	    !is_address(settings->sieve.postmaster))
 		fault(arg, "sieve.postmaster",
 		      "needs an address like \"postmaster@example.org\"");
-	if (smtp->relay && (io_place_parse(slice_str(smtp->relay), &place) ||
+	if (smtp->relay && (io_place_parse(smtp_settings_relay(smtp), &place) ||
 			    !place.host[0] || (!place.local && !place.port)))
 		fault(arg, "smtp.relay",
-		      "needs \"host:port\", like \"127.0.0.1:25\"");
+		      "needs \"host:port\", like \"127.0.0.1:25\", or "
+		      "\"unix:/PATH\"");
 	if (smtp->tls &&
 	    strcmp(smtp->tls,
 		   directory_backend_tls_name(smtp_settings_tls(smtp))) != 0)

@@ -16,4 +16,7 @@ void sieve_settings_check(const struct settings *settings,
 /* An enum directory_backend_tls. The default is STARTTLS with a user or CA. */
 unsigned smtp_settings_tls(const struct settings_smtp *smtp);
 
+/* smtp.relay, which is set, as io_place_parse takes it. */
+struct slice smtp_settings_relay(const struct settings_smtp *smtp);
+
 #endif

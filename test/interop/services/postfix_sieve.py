@@ -9,7 +9,8 @@ import interop
 import postfix_server
 from interop import murder
 from login_client import events
-from sieve_site import drain, fetch, letter, new_node, numbers, put, queue
+from sieve_site import (drain, fetch, letter, new_node, numbers, put, queue,
+                        send)
 from polling import until
 
 test = murder.Tests()
@@ -94,6 +95,34 @@ def postfix_is_the_source_and_the_relay_with_starttls_and_auth() -> None:
         for user in (ANN, JANE, BOB, "relay"):
             node.user(user)
         exercise(node, postfix, password)
+
+
+@test
+def postfix_learns_the_author_only_of_what_murder_writes() -> None:
+    postfix = postfix_server.Postfix(master="""
+relay-in unix - - y - - smtpd
+  -o smtpd_authorized_xclient_hosts=static:all
+  -o smtpd_relay_restrictions=permit_mynetworks,reject
+  -o mynetworks=127.0.0.0/8""")
+    author = "jö=rg@example.org"
+    with postfix, new_node(
+            f'smtp.relay = "unix:{postfix.private}/relay-in";') as node:
+        def relayed(user: str, script: str, number: int) -> str:
+            """What Postfix logs about the client."""
+            put(node, user, script)
+            assert send(node, letter(number, user), user) == ["250"]
+            drain(node)
+            postfix.await_log(": client=", number)
+            return postfix.log().split(": client=")[number].split("\n")[0]
+
+        node.user(JANE)
+        login = "sasl_username=" + JANE
+        assert relayed(JANE, 'vacation "Away.";', 1).endswith(login)
+        assert "sasl" not in relayed(JANE, 'redirect "a@example.com";', 2)
+        assert relayed(JANE, 'reject "Nö.";', 3).endswith(login)
+        node.user(author)
+        assert relayed(author, 'require "enotify"; '
+                       'notify "mailto:a@example.com";', 4).endswith(author)
 
 
 if __name__ == "__main__":

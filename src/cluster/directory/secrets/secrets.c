@@ -7,6 +7,7 @@
 #include "cluster/directory/accounts/two_factor.h"
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/migration/backend_row.h"
+#include "cluster/directory/secrets/dkim.h"
 #include "cluster/directory/undo/undo_apply.h"
 
 /* Only for random values: a password could be guessed from it. */
@@ -136,6 +137,21 @@ static void visit_push(struct visit *visit)
 	directory_walk_end(&walk);
 }
 
+static void visit_dkim(struct visit *visit)
+{
+	struct directory_walk walk;
+	struct dkim_keys keys;
+
+	dkim_walk(&walk, visit->txn);
+	while (!visit->has_ended && dkim_next(&walk, &keys))
+		if (keys.is_published)
+			show(visit,
+			     (struct secret){ .kind = SECRET_DKIM,
+					      .name = keys.domain,
+					      .value = keys.current.sealed });
+	directory_walk_end(&walk);
+}
+
 uint64_t secrets_visit(struct store_txn *txn, secret_visitor *visitor,
 		       void *arg)
 {
@@ -147,6 +163,7 @@ uint64_t secrets_visit(struct store_txn *txn, secret_visitor *visitor,
 		visit_saved_factors(&visit);
 	}
 	visit_push(&visit);
+	visit_dkim(&visit);
 	return visit.rows;
 }
 
@@ -295,6 +312,8 @@ void secrets_seal(struct directory_apply *a, struct slice list)
 			break;
 		case SECRET_PUSH:
 			seal_push(a, &sealed);
+			break;
+		case SECRET_DKIM: /* no list has one */
 			break;
 		}
 }

@@ -51,6 +51,7 @@ enum secret_kind {
 	SECRET_SAVED_FACTOR = 2, /* of a removed user: user, number */
 	SECRET_BACKEND = 3,      /* name */
 	SECRET_PUSH = 4,         /* an annotation of the server: user, name */
+	SECRET_DKIM = 5, /* a published key: name. It is always sealed */
 };
 
 struct secret {
@@ -71,7 +72,7 @@ uint64_t secrets_visit(struct store_txn *txn, secret_visitor *visitor,
 
 /* ---- SECRETS_EDIT ---- */
 
-/* Stored in logs. All but the last have `node` and `digest`. */
+/* Stored in logs. The first four have `node` and `digest`. */
 enum secrets_action {
 	SECRETS_NEW_KEY = 1, /* EXISTS: a member holds a key */
 	/* These three are STALE if the cluster has another key. */
@@ -80,13 +81,16 @@ enum secrets_action {
 	SECRETS_RELEASE = 4, /* it will delete it. INUSE: no server holds it */
 	/* Skips a secret that is sealed, is gone or has another stamp. */
 	SECRETS_SEAL = 5,
+	/* Replaces a row of dkim.h. STALE unless that has `digest`. */
+	SECRETS_DKIM = 6,
 };
 
 struct directory_secrets_edit {
 	enum secrets_action action;
 	uint32_t node;
 	struct sha256 digest;
-	struct slice sealed; /* of secrets_list_add */
+	struct slice sealed; /* of secrets_list_add; DKIM: the new row */
+	struct slice domain; /* DKIM */
 };
 
 /* Appends a secret, whose value is sealed, to a list. */

@@ -2,7 +2,7 @@
  * The record of the secrets key, and SECRETS_EDIT (secrets.h).
  */
 #include "cluster/directory/directory_apply.h"
-#include "cluster/directory/secrets/secrets.h"
+#include "cluster/directory/secrets/dkim.h"
 
 #define SETTING SLICE_LIT(SECRETS_KEY_SETTING)
 
@@ -81,12 +81,16 @@ void directory_secrets_edit_fields(struct codec *codec,
 	static const char *const actions[] = {
 		[SECRETS_NEW_KEY] = "new_key", [SECRETS_HOLD] = "hold",
 		[SECRETS_LOSE] = "lose",       [SECRETS_RELEASE] = "release",
-		[SECRETS_SEAL] = "seal",
+		[SECRETS_SEAL] = "seal",       [SECRETS_DKIM] = "dkim",
 	};
 
 	command->action = codec_enum(codec, command->action, SECRETS_NEW_KEY,
-				     SECRETS_SEAL);
+				     SECRETS_DKIM);
 	codec_show_word(codec, "action", actions, command->action);
+	if (command->action == SECRETS_DKIM) {
+		dkim_edit_fields(codec, command);
+		return;
+	}
 	if (command->action == SECRETS_SEAL) {
 		secrets_list_field(codec, &command->sealed);
 		return;
@@ -141,6 +145,8 @@ static enum err edit_key(struct directory_apply *a,
 enum err directory_apply_secrets_edit(struct directory_apply *a,
 				      struct directory_secrets_edit *command)
 {
+	if (command->action == SECRETS_DKIM)
+		return dkim_apply(a, command);
 	if (command->action != SECRETS_SEAL)
 		return edit_key(a, command);
 	secrets_seal(a, command->sealed);

@@ -134,6 +134,7 @@ static enum err take_pass(struct backup *backup)
 	enum err err = ERR_NONE;
 
 	json_array_clear(backup->before);
+	backup->cluster_has_secrets = false;
 	backup->found_again = backup->lost = backup->unread = 0;
 	backup->deferred = 0;
 	backup->missed = false;

@@ -238,15 +238,9 @@ static bool use_archive(struct command *command)
 
 static bool leaves_secrets_out(const struct backup *backup)
 {
-	const json_t *record;
-
-	if (backup->archive.cipher)
-		return false;
-	FIELD_EACH (backup->before, record)
-		if (field_is(record, "kind", "backend") &&
-		    *field_string(record, "proxy_user"))
-			return true;
-	return json_object_get(backup->kinds, "two_factor") != NULL;
+	return !backup->archive.cipher &&
+	       (backup->cluster_has_secrets ||
+		json_object_get(backup->kinds, "two_factor"));
 }
 
 static json_t *summary_of(struct command *command)
@@ -444,9 +438,9 @@ static void note_secrets(struct command *command)
 	command->has_noted_secrets = true;
 	ctl_end_progress(command->ctl);
 	(void)tell("note: a backup without a key leaves out the secrets of "
-		   "two-factor login and the passwords of foreign backends, so "
-		   "a restore returns those locked; to keep them, begin a new "
-		   "backup with --key-file");
+		   "two-factor login, the passwords of foreign backends and "
+		   "DKIM keys, so a restore returns those locked or replaced; "
+		   "to keep them, begin a new backup with --key-file");
 }
 
 static void note_done(struct command *command)

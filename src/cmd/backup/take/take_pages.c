@@ -448,6 +448,10 @@ static void add_records(struct backup *backup, const json_t *records,
 	FIELD_EACH (records, record) {
 		uint64_t hash = xxh3(slice_str(field_string(record, "name")));
 
+		backup->cluster_has_secrets |=
+			*field_string(record, "proxy_user") ||
+			(field_is(record, "kind", "dkim") &&
+			 field_flag(record, "published"));
 		json_array_append(backup->records, record);
 		if (hash % RECORDS_TYPICAL == 0 ||
 		    json_array_size(backup->records) == RECORDS_MAX)

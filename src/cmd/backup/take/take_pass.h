@@ -44,9 +44,10 @@ struct backup {
 	struct buf watch; /* scratch */
 	json_t *before;   /* hashes of the records that precede the trees */
 	json_t *after;
-	json_t *kinds;      /* as keys */
-	json_t *departures; /* by group, at the start */
-	json_t *whole;      /* busy trees that were cut at the start, by name */
+	json_t *kinds;            /* as keys */
+	bool cluster_has_secrets; /* a proxy password, a published DKIM key */
+	json_t *departures;       /* by group, at the start */
+	json_t *whole; /* busy trees that were cut at the start, by name */
 	struct coverage coverage;
 	uint64_t users;
 	uint64_t mailboxes;

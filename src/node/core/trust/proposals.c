@@ -13,7 +13,7 @@
 #include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/accounts/people.h"
 #include "cluster/directory/members/roles.h"
-#include "cluster/directory/secrets/secrets.h"
+#include "cluster/directory/secrets/dkim.h"
 #include "cluster/directory/undo/erasure.h"
 #include "cluster/directory/undo/lost_nodes.h"
 #include "cluster/directory/undo/undo.h"
@@ -95,7 +95,7 @@ static bool may_put_setting(const struct proposed *p)
 		PLAN_SETTING_GROUPS,   PLAN_SETTING_WANTED,
 		PLAN_SETTING_ZONES,    PLAN_SETTING_WEIGHT,
 		UPGRADE_HOLD_SETTING,  SECRETS_KEY_SETTING,
-		DOMAIN_RENAME_SETTING,
+		DOMAIN_RENAME_SETTING, DKIM_SETTING_PREFIX,
 	};
 	struct directory_setting_put put;
 
@@ -122,7 +122,7 @@ static bool may_edit_secrets(const struct proposed *p)
 	struct directory_secrets_edit edit;
 
 	if (directory_secrets_edit_decode(p->body, &edit) ||
-	    (edit.action != SECRETS_SEAL && edit.node != p->from))
+	    (edit.action < SECRETS_SEAL && edit.node != p->from))
 		return false;
 	return p->trust != TRUST_WITNESS || edit.action == SECRETS_LOSE ||
 	       edit.action == SECRETS_RELEASE;

@@ -17,6 +17,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/backup/records.h \
 	src/server/admin/backup/records_annotation.c \
 	src/server/admin/backup/records_api_token.c \
+	src/server/admin/backup/records_dkim.c \
 	src/server/admin/backup/records_erasure.c \
 	src/server/admin/backup/records_hold.c \
 	src/server/admin/backup/records_mailbox.c \

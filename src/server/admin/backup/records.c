@@ -13,7 +13,7 @@
 #include "cluster/directory/members/roles.h"
 #include "cluster/directory/members/wipe_setting.h"
 #include "cluster/directory/migration/way_back.h"
-#include "cluster/directory/secrets/secrets.h"
+#include "cluster/directory/secrets/dkim.h"
 #include "cluster/directory/undo/lost_nodes.h"
 #include "cluster/plan/balance/placement_settings.h"
 #include "cluster/plan/plan.h"
@@ -97,6 +97,7 @@ static void add_settings(struct store_txn *txn, json_t *records)
 		    !slice_has_prefix(name, SLICE_LIT(COPY_SETTING_PREFIX)) &&
 		    !slice_has_prefix(name, SLICE_LIT(CERTIFICATE_PREFIX)) &&
 		    !slice_eq(name, SLICE_LIT(SECRETS_KEY_SETTING)) &&
+		    !slice_has_prefix(name, SLICE_LIT(DKIM_SETTING_PREFIX)) &&
 		    !slice_eq(name, SLICE_LIT(WIPE_SETTING)) &&
 		    !slice_has_prefix(name, SLICE_LIT(API_TOKEN_SETTING)) &&
 		    !slice_has_prefix(name, SLICE_LIT(MOVE_SETTING_WORK)) &&
@@ -239,6 +240,7 @@ void records_of_cluster(struct store_txn *txn, json_t *records)
 	add_backends(txn, records);
 	records_of_shared_old_copies(txn, records);
 	records_of_domains(txn, records);
+	records_of_dkim(txn, records);
 	records_of_alias_links(txn, records);
 	records_of_api_tokens(txn, records);
 	records_of_erasures(txn, records);
@@ -254,6 +256,7 @@ static const struct {
 	{ "setting", plan_setting },
 	{ "backend", plan_backend },
 	{ "domain", record_plan_domain },
+	{ "dkim", record_plan_dkim },
 	{ "api_token", record_plan_api_token },
 	{ "erasure", record_plan_erasure },
 	{ "user", record_plan_user },

@@ -175,6 +175,17 @@ bool records_have_secret(const json_t *records);
 must_use enum err record_seal(struct record_step *step, struct slice secret,
 			      struct slice *stored_r);
 
+/* ---- records_dkim.c ---- */
+
+void records_of_dkim(struct store_txn *txn, json_t *records);
+
+/* As sealing_open. */
+must_use enum err record_add_dkim_secrets(const struct sealer *sealer,
+					  struct store_txn *txn,
+					  json_t *record);
+
+record_plan record_plan_dkim;
+
 /* ---- records_roster.c ---- */
 
 void records_of_domains(struct store_txn *txn, json_t *records);

@@ -1,5 +1,5 @@
 /*
- * The secrets in the records of second factors and of backends. A record is
+ * The secrets in the records of second factors, backends and DKIM. A record is
  * made without its secret, so that none can leave the cluster by mistake.
  */
 #include "base/text/base64.h"
@@ -58,6 +58,8 @@ enum err records_add_secrets(const struct sealer *sealer, struct store_txn *txn,
 
 		if (secret.len > 0)
 			set_secret(record, buf_slice(&secret));
+		if (field_is(record, "kind", "dkim"))
+			err = record_add_dkim_secrets(sealer, txn, record);
 		if (err == ERR_UNAVAILABLE)
 			result = err;
 		secret_fini(&secret);
@@ -72,6 +74,7 @@ bool records_have_secret(const json_t *records)
 
 	FIELD_EACH (records, record)
 		if (*field_string(record, "secret") ||
+		    *field_string(record, "next_secret") ||
 		    json_is_object(json_object_get(record, "password")) ||
 		    *field_string(record, "password"))
 			return true;

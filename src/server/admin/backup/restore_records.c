@@ -166,9 +166,10 @@ static void advance(struct admin_call *call)
 static void has_key(struct admin_call *call)
 {
 	if (call->flow.err)
-		admin_fail(call, call->flow.err,
-			   "cannot restore second factors or backends' "
-			   "passwords: " SEALING_UNAVAILABLE);
+		admin_fail(
+			call, call->flow.err,
+			"cannot restore second factors, DKIM keys or backends' "
+			"passwords: " SEALING_UNAVAILABLE);
 	else
 		admin_read_index(call, advance);
 }

@@ -36,6 +36,7 @@ struct census {
 	bool has_clear;
 	struct census_losses factors;
 	struct census_losses backends;
+	struct census_losses domains;
 	struct buf *command;
 };
 
@@ -65,6 +66,8 @@ static bool count_secret(void *arg, const struct secret *secret)
 		add_loss(&census->factors, secret->name);
 	if (secret->kind == SECRET_BACKEND)
 		add_loss(&census->backends, secret->name);
+	if (secret->kind == SECRET_DKIM)
+		add_loss(&census->domains, secret->name);
 	return true;
 }
 
@@ -118,6 +121,8 @@ static struct flow_next report(struct flow *flow)
 		 &census->lost);
 	describe(&census->backends, "foreign backend",
 		 "the proxy password is lost", &census->lost);
+	describe(&census->domains, "domain", "the published DKIM key is lost",
+		 &census->lost);
 	if (!census->has_clear)
 		return flow_end(flow, ERR_END);
 	return flow_call(flow, &sealing_wait, PLAN);
@@ -156,6 +161,8 @@ static void round_ended(struct job *job)
 	census->due_ms = job_now_ms(job) + PAUSE_MS + census->rows / ROWS_A_MS;
 	census->has_clear = false;
 	census->factors.count = census->backends.count = 0;
+	census->domains.count = 0;
+	buf_fini(&census->domains.names);
 	buf_fini(&census->factors.names);
 	buf_fini(&census->backends.names);
 }

@@ -206,6 +206,7 @@ struct lmtp_dial *lmtp_dial_open(struct io_loop *loop,
 		.password = buf_slice(&password),
 		.ttl = options->ttl,
 		.cluster = options->cluster,
+		.author = options->author,
 	};
 
 	if (client &&

@@ -41,6 +41,7 @@ struct lmtp_dial_options {
 	const struct io_addr *client; /* may be NULL */
 	unsigned ttl;
 	const char *cluster;
+	struct slice author; /* as in lmtp/client.h */
 	lmtp_dial_notify *notify;
 	void *owner;
 };

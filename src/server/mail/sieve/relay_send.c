@@ -408,7 +408,7 @@ static void connect_relay(struct task *task)
 	struct relay_send *send = send_of(task);
 	const struct settings_smtp *smtp = &send->settings->smtp;
 	struct directory_backend relay = {
-		.lmtp = slice_str(smtp->relay),
+		.lmtp = smtp_settings_relay(smtp),
 		.lmtp_tls = smtp_settings_tls(smtp),
 		.ca = buf_slice(&send->ca),
 		.user = smtp->user ? slice_str(smtp->user) : SLICE_NONE,
@@ -419,6 +419,7 @@ static void connect_relay(struct task *task)
 		.smtp = true,
 		.patient = !send->order.is_probe,
 		.hostname = send->settings->hostname,
+		.author = send->order.author,
 		.notify = on_dial,
 		.owner = send,
 	};

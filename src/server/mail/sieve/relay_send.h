@@ -42,6 +42,8 @@ struct relay_order {
 	void *owner;
 	bool is_probe; /* ends with RELAY_SENT when MAIL is accepted */
 	struct relay_split *split; /* zeroed; only a LIST needs it */
+	struct slice
+		author; /* the user for whom Murder has written it; or empty */
 };
 
 /* `notify` is never called inside these functions. */

@@ -63,6 +63,7 @@ struct attempt {
 	struct sha256 body;
 	struct relay_send *send;
 	struct relay_split split;
+	struct slice author;       /* as in struct relay_order */
 	enum relay_result relayed; /* its last result */
 	bool ending;   /* TAKE or the final dot is under way, or past */
 	bool checking; /* RECHECK or COUNT is under way */
@@ -347,12 +348,32 @@ static void on_relay(void *owner, enum relay_result result, const char *text)
 	flow_resume(&attempt->flow, ERR_NONE);
 }
 
+/* A signer trusts the name, so mail that is only passed on must have none. */
+static void find_author(struct attempt *attempt, struct store_txn *txn)
+{
+	const struct outbox_owner *owner = &attempt->entry.owner;
+	enum outbox_kind kind = attempt->entry.mail.kind;
+	struct directory_user user;
+
+	if (owner->id == 0 ||
+	    (kind != OUTBOX_SUBMISSION && kind != OUTBOX_INVITATION &&
+	     kind != OUTBOX_VACATION && kind != OUTBOX_NOTIFY &&
+	     kind != OUTBOX_NOTICE))
+		return;
+	attempt->author = owner->name;
+	if ((!directory_user_find(txn, owner->name, &user) ||
+	     user.id != owner->id) &&
+	    undo_user_find(txn, owner->id, &user))
+		attempt->author = arena_slice(&attempt->arena, user.name);
+}
+
 /* A wrong relay that accepts a redirect may get the only copy. */
 static enum err check_relay(struct flow *flow, struct store_txn *txn)
 {
 	const struct settings *settings = flow->node->settings;
 	struct attempt *attempt = flow->owner;
 
+	find_author(attempt, txn);
 	if (!settings->smtp.relay)
 		attempt->reason = NO_RELAY;
 	else if (!settings->local_addresses &&
@@ -491,7 +512,8 @@ static struct flow_next send_entry(struct flow *flow)
 	}
 	attempt->send = relay_send_start(&(struct relay_order){
 		flow->node, attempt->group->number, &attempt->entry,
-		attempt->body, on_relay, attempt, false, &attempt->split });
+		attempt->body, on_relay, attempt, false, &attempt->split,
+		attempt->author });
 	return flow_wait(RECHECK);
 }
 

@@ -16,6 +16,7 @@
 #include "server/accounts/recipient/recipient.h"
 #include "server/accounts/recipient/restore_guard.h"
 #include "server/core/settings/majority.h"
+#include "server/mail/dkim/dkim_update.h"
 
 #define WHY_UNREADABLE "the directory cannot be read on this node"
 
@@ -30,6 +31,7 @@ struct socketmap_link {
 	struct slice users; /* borrowed during TAKE_USERS */
 	enum bounce bounce; /* the answer, unless a step fails */
 	bool probing;
+	struct dkim_update dkim;
 };
 
 enum {
@@ -37,7 +39,8 @@ enum {
 	READ_MAP,
 	FIND_USERS,
 	TAKE_USERS,
-	TAKE_PROBE
+	TAKE_PROBE,
+	TAKE_DKIM
 };
 
 static void explain(struct socketmap_link *link, enum err err, const char *why)
@@ -54,15 +57,41 @@ static struct flow_next end(struct flow *flow, enum err err, const char *why)
 	return flow_end(flow, err);
 }
 
+/* A proxy in front of the socket would have other clients than its mode lets
+ * in. */
+static bool is_on_unix_socket(const struct client *client)
+{
+	return client->addr.kind == IO_ADDR_UNIX &&
+	       client->proxied.via.kind == IO_ADDR_NONE;
+}
+
 /* FIND_USERS has a read index of its own. */
 static struct flow_next refresh(struct flow *flow)
 {
 	struct socketmap_link *link = flow->owner;
 
+	if (link->request->map == SOCKETMAP_DKIM &&
+	    !is_on_unix_socket(&link->mta.dialog.head.client)) {
+		link->request->is_denied = true;
+		return end(flow, ERR_DENIED,
+			   "the map dkim has private keys, and is answered "
+			   "only on a Unix socket");
+	}
 	if (link->request->map == SOCKETMAP_RECIPIENTS &&
 	    maps_is_address(link->request->key))
 		return flow_go(flow, FIND_USERS);
 	return flow_read_index(flow, 0, READ_MAP);
+}
+
+static enum err add_dkim(struct flow *flow, struct store_txn *txn)
+{
+	struct socketmap_link *link = flow->owner;
+	struct dkim_keys keys;
+
+	(void)dkim_find(txn, buf_slice(&link->dkim.domain), &keys);
+	if (dkim_needs_update(flow->node, txn, keys, DKIM_PUBLISH))
+		return ERR_STALE;
+	return dkim_add_signer(flow->node, txn, &keys, &link->request->value);
 }
 
 static enum err find_key(struct flow *flow, struct store_txn *txn)
@@ -71,6 +100,8 @@ static enum err find_key(struct flow *flow, struct store_txn *txn)
 	struct socketmap_request *request = link->request;
 	const struct settings *settings = flow->node->settings;
 	struct slice key = request->key;
+	struct slice local;
+	struct slice domain;
 	bool found = false;
 
 	switch (request->map) {
@@ -88,6 +119,17 @@ static enum err find_key(struct flow *flow, struct store_txn *txn)
 		found = recipient_domain_exists(settings, txn, key);
 		buf_add_slice(&request->value, key);
 		break;
+	case SOCKETMAP_OWN: /* also in quotes, which Postfix tries first */
+		names_split_user(key, &local, &domain);
+		found = local.len > 0 &&
+			recipient_domain_exists(settings, txn, domain);
+		buf_add_slice(&request->value, key);
+		break;
+	case SOCKETMAP_DKIM:
+		dkim_add_domain(key, &link->dkim.domain);
+		found = dkim_is_hosted(flow->node, txn,
+				       buf_slice(&link->dkim.domain));
+		break;
 	}
 	link->bounce = found ? BOUNCE_NONE : BOUNCE_UNKNOWN_USER;
 	return ERR_NONE;
@@ -103,6 +145,8 @@ static struct flow_next read_map(struct flow *flow)
 	err = flow_read(flow, 0, find_key);
 	if (!err && !link->bounce && link->request->map == SOCKETMAP_SENDERS)
 		return flow_go(flow, FIND_USERS);
+	if (!err && !link->bounce && link->request->map == SOCKETMAP_DKIM)
+		return flow_go(flow, TAKE_DKIM);
 	return end(flow, err,
 		   err == ERR_INUSE ? RESTORE_GUARD_WHY : WHY_UNREADABLE);
 }
@@ -201,16 +245,29 @@ static struct flow_next take_probe(struct flow *flow)
 	return flow_wait(TAKE_USERS);
 }
 
+static struct flow_next take_dkim(struct flow *flow)
+{
+	struct socketmap_link *link = flow->owner;
+	enum err err = flow->err ? flow->err : flow_read(flow, 0, add_dkim);
+
+	if (err != ERR_STALE)
+		return end(flow, err, dkim_update_explain(err));
+	link->dkim.wish = DKIM_PUBLISH;
+	return flow_call_for(flow, &dkim_update_table, &link->dkim, TAKE_DKIM);
+}
+
 static const struct flow_step steps[] = {
 	[REFRESH] = { "refresh the directory", refresh,
 		      THEN(READ_MAP, FIND_USERS) },
-	[READ_MAP] = { "read the map", read_map, THEN(FIND_USERS),
+	[READ_MAP] = { "read the map", read_map, THEN(FIND_USERS, TAKE_DKIM),
 		       TAKES_ERRORS },
 	[FIND_USERS] = { "find the users", find_users, THEN(TAKE_USERS) },
 	[TAKE_USERS] = { "list the users or ask their backend", take_users,
 			 THEN(TAKE_PROBE), TAKES_ERRORS },
 	[TAKE_PROBE] = { "try the catch-all alias", take_probe,
 			 THEN(TAKE_USERS), TAKES_ERRORS },
+	[TAKE_DKIM] = { "read or make the DKIM key", take_dkim, THEN(TAKE_DKIM),
+			TAKES_ERRORS },
 };
 
 static const struct flow_table table = FLOW_TABLE("a socketmap lookup", steps);
@@ -218,7 +275,7 @@ static const struct flow_table table = FLOW_TABLE("a socketmap lookup", steps);
 /* The settings by which NOTFOUND bounces mail. For other keys it is normal. */
 static unsigned effects_of(const struct socketmap_request *request)
 {
-	if (request->map == SOCKETMAP_DOMAINS)
+	if (request->map == SOCKETMAP_DOMAINS || request->map == SOCKETMAP_DKIM)
 		return CONFIG_HOSTS;
 	return request->map == SOCKETMAP_RECIPIENTS &&
 			       maps_is_address(request->key)
@@ -240,6 +297,7 @@ static void answer(struct flow *flow)
 	link->request->is_absent = link->bounce != BOUNCE_NONE;
 	link->flow = NULL;
 	mem_free(flow);
+	dkim_update_fini(&link->dkim);
 	dialog_answer(&link->mta.dialog, link->request);
 }
 
