@@ -514,7 +514,7 @@ Each LMTP recipient gets one line, or one for each action of a Sieve script. Its
 
 *event=spam_training*
 	rspamd has taken a message. Fields: *class* (_spam_ or _ham_), *result*
-	(_learned_ or _skipped_), *user*, *reason*.
+	(_learned_ or _skipped_), *user*, *reason*, *receiver*.
 
 *event=imip_not_applied*
 	The mail with this *message_id* was delivered to _user_, but its invitation or reply was not

@@ -443,6 +443,14 @@ The last three have no effect on a member; use *murderctl node set*.
 	SMTP relay, foreign backends and the MUPDATE master. Range: "0s" (never) to "1d".
 	Default: "15s".
 
+*monitor.checks*
+	A file in which another program reports on this machine, of at most 32 lines
+	and 8 KiB: _NAME_ *OK*|*WARNING*|*CRITICAL* _TEXT_ [| _key_=_number_ ...].
+	Names and keys have up to 32 letters, digits, "-", "\_" and ".". The numbers
+	follow the last "|". The node reads the file every second. It is a critical
+	trouble if the file is empty, malformed, older than 60 seconds, or missing
+	later than 10 seconds after the start. Default: none.
+
 # PROXIES
 
 If a proxy names no valid address, its client is _unknown_. Such a client is in
@@ -1105,7 +1113,8 @@ Use the same values on all nodes. _docs/events.md_ has the format of requests.
 
 *rspamd.url*
 	rspamd's controller, as a URL or as "unix:/path". It learns the messages that
-	users move into or out of Junk. Default: none.
+	users move into or out of Junk. Of a list of up to 8, each learns all of them;
+	list them in the same order on all nodes. Default: none.
 
 *rspamd.password_file*
 	A file whose first line is the controller's password. Default: none.

@@ -139,6 +139,14 @@ groups:
           summary: "Mail or its backup is at risk: {{ $labels.kind }}."
           description: Run `murderctl status`, which names the remedy.
 
+      - alert: MurderCheckFailed
+        expr: murder_trouble_alert{alert="CheckFailed"}
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "A check beside {{ $labels.instance }} fails: {{ $labels.kind }}."
+          description: Run `murderctl status`, which names the check.
+
       - alert: MurderNodeTrouble
         expr: >-
           murder_trouble == 1 unless ignoring (alert)

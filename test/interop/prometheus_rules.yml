@@ -102,6 +102,7 @@ tests:
       - {series: 'murder_trouble_alert{job="murder",instance="a",kind="objects_lost",alert="OldMailUnreadable"}', values: 1x70}
       - {series: 'murder_trouble_alert{job="murder",instance="a",kind="listeners",alert="UsersNotServed"}', values: 1x70}
       - {series: 'murder_trouble_alert{job="murder",instance="a",kind="diverged",alert="DataAtRisk"}', values: 1x70}
+      - {series: 'murder_trouble_alert{job="murder",instance="a",kind="check_failed",alert="CheckFailed"}', values: 1x70}
       - {series: 'murder_trouble_alert{job="murder",instance="a",kind="parked",alert="NodeTrouble"}', values: 1x70}
       - {series: 'murder_outgoing_attempts_total{job="murder",instance="a",result="refused"}', values: 0x40 1x30}
       - {series: 'murder_certificate_expiry_timestamp_seconds{job="murder",instance="a"}', values: 86400x70}
@@ -120,6 +121,7 @@ tests:
           - {labels: '{alertname="MurderNodeTrouble"}', value: 1}
           - {labels: '{alertname="MurderOldMailUnreadable"}', value: 1}
           - {labels: '{alertname="MurderUsersNotServed"}', value: 1}
+          - {labels: '{alertname="MurderCheckFailed"}', value: 1}
           - {labels: '{alertname="MurderDataAtRisk"}', value: 1}
           - {labels: '{alertname="MurderFrequentElections"}', value: 1}
           - {labels: '{alertname="MurderReplicaBehind"}', value: 1}

@@ -2,12 +2,17 @@
 
 import base64
 import json
+import os
 import re
+import time
+from pathlib import Path
 
 import cluster
 import murder
 import perimeter
 from polling import until
+
+QUEUE = "queue OK 2 messages | messages=2 load=-0.1\n"
 
 
 def monitored(node):
@@ -22,6 +27,21 @@ def monitored_cluster(count, **options):
     for node in murders.nodes:
         monitored(node)
     return murders
+
+
+def watched(node):
+    """Gives a node that does not run yet monitor.checks."""
+    node.checks = Path(node.folder, "checks")
+    perimeter.configure(node, f'monitor.checks = "{node.checks}";')
+    return node
+
+
+def publish(node, text):
+    """Replaces that file. Its time is ahead, so that a slow test has two minutes."""
+    draft = node.checks.with_suffix(".new")
+    draft.write_bytes(text.encode())
+    os.utime(draft, (0, time.time() + 55))
+    draft.rename(node.checks)
 
 
 def body(node, path):

@@ -21,6 +21,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/plan/removal.c src/cluster/plan/removal.h \
 	src/cluster/plan/report.c src/cluster/plan/report.h \
 	src/cluster/plan/sameness.c src/cluster/plan/sameness.h \
+	src/cluster/plan/check_list.c src/cluster/plan/check_list.h \
 	src/cluster/plan/trouble.c src/cluster/plan/trouble.h \
 	src/cluster/plan/troubles.def \
 	src/cluster/plan/upgrade.c src/cluster/plan/upgrade.h \

@@ -89,6 +89,22 @@ static void judge_troubles(struct check *check, const json_t *status)
 			check->level = LEVEL_CRITICAL;
 }
 
+/* The verdict names only one trouble, and only its start. */
+static void name_checks(struct check *check, const json_t *status)
+{
+	const json_t *trouble;
+
+	FIELD_EACH (json_object_get(status, "troubles"), trouble) {
+		const char *problem = ctl_text(trouble, "problem");
+
+		if (slice_has_prefix(slice_str(ctl_text(trouble, "kind")),
+				     SLICE_LIT("check")) &&
+		    !strstr(buf_cstr(&check->text), problem))
+			note(check, LEVEL_WARNING, "%s: %s",
+			     ctl_text(trouble, "name"), problem);
+	}
+}
+
 static void judge_data(struct check *check, const json_t *status)
 {
 	const json_t *group;
@@ -150,6 +166,7 @@ static void judge(struct check *check, const json_t *status)
 	}
 	judge_health(check, json_object_get(status, "health"));
 	judge_troubles(check, status);
+	name_checks(check, status);
 	judge_data(check, status);
 	judge_certificate(check, status);
 	add_figures(&check->figures, status);

@@ -47,6 +47,7 @@ enum told_kind {
 	TOLD_SEND_NOW = 18,        /* sender_try_now; nothing follows */
 	TOLD_LINKS = 20,           /* wiring.h */
 	TOLD_LINK_REPORT = 21,     /* link_report.h */
+	TOLD_CHECKS = 22,          /* check_list.h */
 	TOLD_GATE_ASKED = 24,      /* gate_drain.c */
 	TOLD_GATE_ANSWER = 25,     /* likewise */
 	TOLD_SESSIONS_ASKED = 32,  /* sessions.h */

@@ -10,8 +10,7 @@
 #define SETTINGS_ENDPOINTS_MAX 8
 #define SETTINGS_PERCENTS_MAX 8
 
-/* The names of the queues that are not those of an endpoint. */
-#define SETTINGS_QUEUE_RSPAMD "rspamd"
+/* The name of their queue. */
 #define SETTINGS_QUEUE_WARNINGS "quota-warnings"
 
 struct settings_endpoints {
@@ -25,6 +24,9 @@ struct settings_endpoints {
 };
 
 struct settings;
+
+/* The queue of an item of rspamd.url: "rspamd", "rspamd-2", ... */
+const char *event_settings_rspamd_queue(unsigned index);
 
 /* For settings_check. */
 void event_settings_check(const struct settings *settings,

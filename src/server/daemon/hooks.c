@@ -19,6 +19,7 @@
 #include "node/jobs/witness.h"
 #include "server/objects/bucket_watch.h"
 #include "server/offsite/offsite.h"
+#include "server/health/checks.h"
 #include "server/health/troubles.h"
 #include "server/placement/placement.h"
 #include "server/wipe/wipe.h"
@@ -126,6 +127,7 @@ static const struct node_message messages[] = {
 	[TOLD_KEY_ASKED] = { roster_key_asked, BASIC },
 	[TOLD_KEY_KNOWN] = { on_key_known, BASIC },
 	[TOLD_TROUBLES] = { on_troubles, BASIC },
+	[TOLD_CHECKS] = { checks_take, FULL },
 	[TOLD_SWEEP] = { on_sweep, BASIC },
 	[TOLD_SEND_NOW] = { on_send_now, FULL },
 	[TOLD_LINKS] = { on_links, BASIC },

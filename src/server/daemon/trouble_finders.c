@@ -21,6 +21,7 @@
 #include "server/admin/health/admin_clock.h"
 #include "server/admin/health/verified.h"
 #include "server/erasure/erasures.h"
+#include "server/health/checks.h"
 #include "server/health/crash_checks.h"
 #include "server/health/late_watch.h"
 #include "server/health/outside.h"

@@ -1,6 +1,7 @@
 # What a node checks itself and its surroundings for.
 
 src_server_libserver_a_SOURCES += \
+	src/server/health/checks.c src/server/health/checks.h \
 	src/server/health/crash_checks.c src/server/health/crash_checks.h \
 	src/server/health/full_holds.c src/server/health/full_holds.h \
 	src/server/health/late_watch.c src/server/health/late_watch.h \

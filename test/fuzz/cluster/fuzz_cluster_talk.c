@@ -8,10 +8,12 @@
 #include <stdint.h>
 
 #include "base/panic.h"
+#include "base/text/printable.h"
 #include "cluster/plan/balance/placement_report.h"
 #include "cluster/plan/cluster_time.h"
 #include "cluster/plan/order.h"
 #include "cluster/plan/report.h"
+#include "cluster/plan/check_list.h"
 #include "cluster/plan/trouble.h"
 #include "cluster/plan/welcome.h"
 #include "cluster/plan/links/link_report.h"
@@ -99,6 +101,23 @@ static void troubles(struct slice in)
 	MUST(trouble_list_encode(&list, &out) == ERR_NONE);
 	MUST(slice_eq(buf_slice(&out), in));
 	buf_fini(&out);
+}
+
+static void checks(struct slice in)
+{
+	struct check_list list;
+	struct buf file = { 0 };
+	const char *fault;
+
+	if (!check_list_parse(in, &list))
+		for (size_t i = 0; i < list.count; i++)
+			MUST(printable_span(list.items[i].text) ==
+			     list.items[i].text.len);
+	buf_add_slice(&file, in);
+	check_file_clean(&file);
+	fault = check_list_parse(buf_slice(&file), &list);
+	MUST(!fault || !strstr(fault, "control"));
+	buf_fini(&file);
 }
 
 static void links(struct slice in)
@@ -211,6 +230,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	default:
 		report(rest);
 		troubles(rest);
+		checks(rest);
 		clocks(rest);
 		links(rest);
 		link_report(rest);

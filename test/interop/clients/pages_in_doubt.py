@@ -34,6 +34,7 @@ from page_steps import (
     with_pages,
 )
 from polling import until
+from scrape import QUEUE, publish, watched
 
 test = murder.Tests()
 
@@ -100,6 +101,27 @@ def the_account_page_reads_again_and_admits_failures() -> None:
             page.await_text("#sign-in .failed", "has not confirmed")
             page.await_text("#outage", "does not answer")
         assert page.run("return sessionStorage.length") == 0
+
+
+@test
+def the_checks_of_other_programs_are_shown_as_text() -> None:
+    markup = "<img src=x onerror=alert(1)>&amp;"
+    node = watched(with_pages(murder.Node(settings=SETTINGS)))
+    with node, browser.Browser() as page:
+        publish(node, QUEUE)
+        open_admin(page, node, "health")
+        page.await_text("#view td", "2 messages")
+        publish(node, f"filter CRITICAL {markup}")
+        page.await_text("#view td", markup)
+        page.await_text(".verdict", "check filter")
+
+        publish(node, f"{QUEUE}filter WARNING {markup}{'x' * 200}")
+        page.open(node.url)
+        page.await_text("#checks td", "2 messages")
+        page.await_text("#checks td", markup)
+        page.await_text("#problems li", f"check filter: {markup}")
+        page.emulate(360, 1500, phone=True)
+        assert page.run("return document.documentElement.scrollWidth") <= 360
 
 
 @test

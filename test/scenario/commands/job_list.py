@@ -13,7 +13,7 @@ SLEEPERS = {"acme", "certificate", "secrets-key", "outgoing-mail", "events",
             "session-accounts", "search-index", "reconcile", "last-logins",
             "objects", "bucket-probe", "bucket-identity", "bucket-read-back",
             "offsite-backup", "detach", "account-checks", "bind-accounts",
-            "domain-rename", "erasures"}
+            "domain-rename", "erasures", "checks"}
 
 
 def jobs_of(node):

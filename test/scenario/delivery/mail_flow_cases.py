@@ -2,6 +2,7 @@
 """Events and quotas when receivers fail, nodes crash and settings change."""
 
 import email.policy
+import json
 import socket
 import subprocess
 import sys
@@ -60,6 +61,44 @@ def a_full_queue_drops_reports_and_holds_up_nothing():
         deliver(node, ["john"], 3)
         node.await_log("not sent within events.queue_lifetime")
         assert queues(node)["a"]["dropped"] == 1
+
+
+@test
+def each_rspamd_gets_every_lesson_through_its_own_queue():
+    servers = [Endpoint() for _ in range(3)]
+    urls = [server.url for server in servers]
+    servers[0].status = 503
+    with murder.Node(settings=FOLDERS) as node:
+        config = Path(node.config)
+        plain = config.read_text()
+        config.write_text(f'{plain}rspamd.url = "{urls[0]}";')
+        node.ctl("reload")
+        assert f'"{urls[0]}"' in (shown := node.ctl_text("config", "show"))
+        assert f'[ "{urls[0]}' not in shown
+        listed = f"rspamd.url = {json.dumps(urls)};"
+        config.write_text(plain + listed + "events.endpoints = "
+                          + servers[0].entry("rspamd-3") + ";")
+        assert "rename the endpoint" in node.run_ctl("reload").stderr
+        config.write_text(plain + listed)
+        node.ctl("reload")
+        await_queues(node, rspamd=4, rspamd_2=4, rspamd_3=4)
+        node.user("jane")
+        imap = node.imap("jane")
+        fill(imap, "INBOX", [1, 2])
+        talk(imap, "SELECT INBOX")
+        talk(imap, "MOVE 1:* Junk")
+        talk(imap, "SELECT Junk")
+        talk(imap, "MOVE 1 INBOX")
+        until(lambda: [row["queued"] for row in queues(node).values()],
+              accept=[3, 0, 0].__eq__)
+        node.stop()
+        servers[0].status = 200
+        node.start()
+        await_sent(node)
+        assert [lesson[0] for lesson in servers[0].learned] == [
+            "/learnspam", "/learnspam", "/learnham"]
+        assert servers[0].learned == servers[1].learned == servers[2].learned
+        node.verify()
 
 
 @test

@@ -286,6 +286,7 @@ static json_t *page_json(const struct admin_view *view,
 	overview_nodes(&view->cluster, &page);
 	buf_add_octet(&page, '\n');
 	overview_groups(&view->cluster, &view->plan, &page);
+	admin_checks_print(json_object_get(result, "checks"), &page);
 	add_placement_notes(view, &health->zones, placement, &notes);
 	overview_advice(&view->cluster, &notes);
 	if (warning)
@@ -404,6 +405,8 @@ static void add_health(const struct admin_call *call,
 	     (progress.state == PLACEMENT_MOVING && progress.moves > 0)))
 		health.state = OVERVIEW_CHANGING;
 	field_set(state->result, "troubles", troubles);
+	field_set(state->result, "checks",
+		  admin_checks_json(call->node, &view->cluster));
 	field_set(state->result, "notes",
 		  admin_notes_json(call->node, &view->cluster));
 	if (json_array_size(troubles) > 0) {

@@ -3,10 +3,13 @@
  */
 #include "server/admin/health/admin_troubles.h"
 
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/compare.h"
 #include "server/admin/admin_call.h"
 #include "server/core/json/json_fields.h"
+#include "server/health/checks.h"
 #include "server/health/trouble_checks.h"
 #include "server/health/troubles.h"
 #include "server/core/conn/server.h"
@@ -110,6 +113,83 @@ void admin_troubles_print(const json_t *troubles, struct buf *out)
 			   field_string(trouble, "name"),
 			   field_string(trouble, "problem"),
 			   field_string(trouble, "remedy"));
+}
+
+/* ---- checks of other programs ---- */
+
+static json_t *values_json(struct slice figures)
+{
+	json_t *values = json_object();
+	struct slice key, number;
+	struct buf text = { 0 };
+
+	while (check_figure_next(&figures, &key, &number)) {
+		json_t *value;
+
+		buf_set(&text, number);
+		value = slice_has(number, '.')
+				? json_real(strtod(buf_cstr(&text), NULL))
+				: json_integer(
+					  strtoll(buf_cstr(&text), NULL, 10));
+		buf_set(&text, key);
+		field_set(values, buf_cstr(&text), value);
+	}
+	buf_fini(&text);
+	return values;
+}
+
+json_t *admin_checks_json(struct node *node, const struct plan_cluster *cluster)
+{
+	static const char *const states[] = { "ok", "warning", "critical" };
+	json_t *items = json_array();
+
+	for (unsigned i = 0; i < cluster->member_count; i++) {
+		const struct plan_member *member = &cluster->members[i];
+		struct check_list list;
+
+		if (member->node != node->identity.node &&
+		    !troubles_are_known(node->server->troubles, member->node))
+			continue;
+		checks_get(node, member->node, &list);
+		for (size_t k = 0; k < list.count; k++) {
+			const struct check_result *one = &list.items[k];
+
+			field_append(items,
+				     FIELDS("node", member->node, "name",
+					    member->name, "check", one->name,
+					    "state", states[one->state], "text",
+					    one->text, "values",
+					    values_json(one->figures)));
+		}
+	}
+	return items;
+}
+
+static int width_of(const json_t *checks, const char *key)
+{
+	size_t width = strlen(key);
+	const json_t *check;
+
+	FIELD_EACH (checks, check)
+		width = max_u64(width, strlen(field_string(check, key)));
+	return (int)width;
+}
+
+void admin_checks_print(const json_t *checks, struct buf *out)
+{
+	int name = width_of(checks, "name"), kind = width_of(checks, "check");
+	int state = width_of(checks, "state");
+	const json_t *check;
+
+	if (json_array_size(checks) > 0)
+		buf_printf(out, "\n%-*s  %-*s  %-*s  RESULT\n", name, "NODE",
+			   kind, "CHECK", state, "STATE");
+	FIELD_EACH (checks, check)
+		buf_printf(out, "%-*s  %-*s  %-*s  %s\n", name,
+			   field_string(check, "name"), kind,
+			   field_string(check, "check"), state,
+			   field_string(check, "state"),
+			   field_string(check, "text"));
 }
 
 /* ---- notes ---- */

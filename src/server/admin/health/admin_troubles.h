@@ -30,4 +30,11 @@ void admin_troubles_print(const json_t *troubles, struct buf *out);
 /* An array of {kind, nodes, text}, one for each trouble_note that is seen. */
 json_t *admin_notes_json(struct node *node, const struct plan_cluster *cluster);
 
+/* An array of {node, name, check, state, text, values}, of monitor.checks. */
+json_t *admin_checks_json(struct node *node,
+			  const struct plan_cluster *cluster);
+
+/* A table of them after an empty line, or nothing. */
+void admin_checks_print(const json_t *checks, struct buf *out);
+
 #endif

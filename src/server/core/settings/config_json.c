@@ -316,6 +316,10 @@ json_t *config_json(const struct settings *settings,
 	case CONFIG_DOMAINS:
 		return texts_json(row, domains->at, domains->count);
 	case CONFIG_TEXTS:
+		/* Scripts know this one as a string. */
+		if (texts == &settings->events.rspamd_urls && texts->count < 2)
+			return text_json(row,
+					 texts->count ? texts->at[0] : NULL);
 		return texts_json(row, texts->at, texts->count);
 	case CONFIG_PAIRS:
 		return pairs_json(member);

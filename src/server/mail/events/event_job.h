@@ -19,6 +19,7 @@ struct event_receiver {
 	size_t batch;   /* events that `table` takes at once */
 	const struct settings *settings;
 	const struct settings_endpoint *endpoint; /* of webhook_table */
+	const char *url;                          /* of rspamd_table */
 };
 
 /* The flow's owner is the job. They succeed if the events may be removed. */

@@ -22,7 +22,7 @@
 #include "server/core/conn/server.h"
 #include "server/mail/events/event_job.h"
 
-#define RECEIVERS_MAX (SETTINGS_ENDPOINTS_MAX + 2)
+#define RECEIVERS_MAX (SETTINGS_ENDPOINTS_MAX + SETTINGS_TEXTS_MAX + 1)
 #define RECEIVER_JOBS_MAX 4 /* at once, each for another group */
 
 #define SCAN_MS 200
@@ -136,11 +136,12 @@ static void configure(void *arg, const struct node_event *event unused_arg)
 		added->endpoint = endpoint;
 		added->batch = EVENT_JOB_EVENTS_MAX;
 	}
-	if (settings->events.rspamd_url) {
-		added = add_receiver(sender, SETTINGS_QUEUE_RSPAMD,
+	for (unsigned i = 0; i < settings->events.rspamd_urls.count; i++) {
+		added = add_receiver(sender, event_settings_rspamd_queue(i),
 				     EVENT_BIT(EVENT_JUNK) |
 					     EVENT_BIT(EVENT_NOT_JUNK),
 				     &rspamd_table);
+		added->url = settings->events.rspamd_urls.at[i];
 		added->wants.keeps_bodies = true;
 	}
 	if (settings->quota.warn_at[0] > 0)

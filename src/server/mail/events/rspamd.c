@@ -28,6 +28,7 @@ static void log_result(const struct event_job *job, const char *result)
 	log_event_str(&event, "result", result);
 	log_event_str(&event, "user", user ? user : "");
 	log_event_str(&event, "reason", job->why);
+	log_event_str(&event, "receiver", job->receiver.wants.name);
 	log_event_write(&event, LOG_LEVEL_INFO);
 }
 
@@ -54,7 +55,7 @@ static enum err compose_request(struct flow *flow)
 	struct event_job *job = flow->owner;
 	const struct settings_events *settings =
 		&job->receiver.settings->events;
-	struct slice base = slice_str(settings->rspamd_url);
+	struct slice base = slice_str(job->receiver.url);
 	enum err err = event_job_read_file(job, "rspamd.password_file",
 					   settings->rspamd_password_file);
 
@@ -66,7 +67,7 @@ static enum err compose_request(struct flow *flow)
 	};
 	if (slice_has_prefix(base, SLICE_LIT(UNIX_PREFIX))) {
 		job->request.socket_path =
-			settings->rspamd_url + strlen(UNIX_PREFIX);
+			job->receiver.url + strlen(UNIX_PREFIX);
 		base = SLICE_LIT("http://localhost");
 	}
 	(void)slice_cut_end(&base, '/');

@@ -1,6 +1,6 @@
 /*
- * The text format of Prometheus (exposition.h). Numbers are written without
- * floating point, so they are exact and do not depend on the locale.
+ * The text format of Prometheus (exposition.h). Murder's own numbers are
+ * written without floating point, so they are exact.
  */
 #include "server/web/monitor/exposition.h"
 
@@ -71,6 +71,13 @@ void exposition_number(struct exposition *text, uint64_t value)
 {
 	sample_begin(text, "");
 	buf_add_u64(&text->out, value);
+	sample_end(text);
+}
+
+void exposition_real(struct exposition *text, double value)
+{
+	sample_begin(text, "");
+	buf_printf(&text->out, "%.15g", value);
 	sample_end(text);
 }
 

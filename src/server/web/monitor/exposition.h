@@ -36,6 +36,7 @@ void exposition_label_number(struct exposition *text, const char *key,
 
 /* Each writes a sample. Microseconds are written as seconds. */
 void exposition_number(struct exposition *text, uint64_t value);
+void exposition_real(struct exposition *text, double value);
 void exposition_seconds(struct exposition *text, uint64_t us);
 void exposition_histogram(struct exposition *text,
 			  const struct histogram *histogram);

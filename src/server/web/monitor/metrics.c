@@ -322,6 +322,40 @@ static void add_troubles(struct exposition *text, const json_t *status)
 	}
 }
 
+static void add_checks(struct exposition *text, const json_t *status)
+{
+	uint64_t self = field_number(status, "node");
+	const json_t *one;
+
+	exposition_family(text, "murder_check_state", "gauge",
+			  "Of monitor.checks: 0 OK, 1 WARNING, 2 CRITICAL.");
+	FIELD_EACH (json_object_get(status, "checks"), one) {
+		if (field_number(one, "node") != self)
+			continue;
+		exposition_label(text, "check", field_string(one, "check"));
+		exposition_number(text,
+				  field_is(one, "state", "critical")
+					  ? 2
+					  : !field_is(one, "state", "ok"));
+	}
+	exposition_family(text, "murder_check_value", "gauge",
+			  "A number that a check has reported.");
+	FIELD_EACH (json_object_get(status, "checks"), one) {
+		json_t *values = json_object_get(one, "values");
+
+		if (field_number(one, "node") != self)
+			continue;
+		FIELD_EACH_KEY (values, it) {
+			exposition_label(text, "check",
+					 field_string(one, "check"));
+			exposition_label(text, "key", json_object_iter_key(it));
+			exposition_real(
+				text,
+				json_number_value(json_object_iter_value(it)));
+		}
+	}
+}
+
 /* ---- replicas ---- */
 
 struct replica_metric {
@@ -662,6 +696,7 @@ static void respond(struct monitor_link *link)
 		add_backup(&text, status);
 		add_clock(&text, status);
 		add_troubles(&text, status);
+		add_checks(&text, status);
 		add_replicas(&text, status);
 		add_lag(&text, status);
 		add_storage(&text, status, observer->node->settings);

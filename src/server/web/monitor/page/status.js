@@ -219,6 +219,14 @@ function showProblems(status) {
          remedy && html("p", {}, withCode(remedy)))));
 }
 
+function showChecks({ checks = [] }) {
+  $("#checks").hidden = checks.length === 0;
+  show("#checks table", html("tbody", {}, checks.map(({ name, check, state, text }) =>
+    html("tr", {}, html("th", { scope: "row" }, name), html("td", {}, check),
+         html("td", { class: `dot ${state === "ok" ? "good" : state}` }, state.toUpperCase()),
+         html("td", {}, text)))));
+}
+
 // ---- charts ----
 
 const rate = (key) => (_, i, points) => {
@@ -427,6 +435,7 @@ function showAll(data) {
   showVerdict(status);
   showFacts(status, now);
   showProblems(status);
+  showChecks(status);
   showCharts(data);
   showGrid(status);
   showEvents(data.events, now);

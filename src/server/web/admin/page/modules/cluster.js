@@ -110,6 +110,15 @@ function workCard(status) {
     card("Under way", null, lines(work.map((words) => h("p", {}, prose(words)))));
 }
 
+const CHECK_TONES = { ok: "good", warning: "warning", critical: "bad" };
+
+const checksCard = ({ checks = [] }) => checks.length > 0 && card("Checks", null, table([
+  ["Node", (one) => text(one.name)],
+  ["Check", (one) => text(one.check)],
+  ["State", ({ state }) => badge(state === "ok" ? "OK" : capital(state), CHECK_TONES[state])],
+  ["Result", (one) => text(one.text)],
+], checks));
+
 export async function health() {
   return [heading("Health"), await live(async () => {
     const status = await get("/status");
@@ -121,6 +130,7 @@ export async function health() {
       workCard(status),
       card("Nodes", h("a", { href: "#/nodes" }, "Manage"),
         table(nodeColumns(status), status.members)),
+      checksCard(status),
     ];
   })];
 }
