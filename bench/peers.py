@@ -54,7 +54,10 @@ PACKAGES = {"ceph": ("radosgw", "ceph-base", "ceph-common", "ceph-mon",
                       "libtdb1", "libtevent0", "libwbclient0", "tdb-tools"),
             "389ds": ("389-ds-base", "389-ds-base-libs", "libcrack2",
                       "libnspr4", "libnss3"),
-            "slapd": ("slapd",)}
+            "slapd": ("slapd",),
+            "webmail": ("roundcube-core", "roundcube-plugins", "php8.2-fpm",
+                        "nginx", "nginx-common", "haproxy", "liblua5.3-0",
+                        "libopentracing-c-wrapper0", "libopentracing1")}
 START_S = 30
 STOP_S = 60
 MAIL_UID = 5000
