@@ -77,9 +77,17 @@ RUN echo 'postfix postfix/main_mailer_type select No configuration' \
         redis-server rspamd \
     && apt-get clean && rm -rf /var/lib/apt/lists/* /etc/postsrsd.secret \
         /etc/ssl/private/* /etc/ssl/certs/ssl-cert-snakeoil.pem
+COPY deploy/site/webmail/debconf deploy/site/webmail/packages /tmp/
+RUN debconf-set-selections /tmp/debconf \
+    && apt-get update \
+    && xargs -a /tmp/packages apt-get install -y --no-install-recommends \
+    && apt-get clean && rm -rf /var/lib/apt/lists/* /tmp/*
+# rspamd compiles some patterns before it first listens, which is slow.
+RUN runuser -u _rspamd -- rspamadm configtest && ls /var/lib/rspamd/*.hs*
 COPY --chmod=644 deploy/image/main.cf deploy/image/master.cf /etc/postfix/
 COPY deploy/site /usr/share/murder-site
 RUN cd /usr/share/murder-site && chmod -R u=rwX,go=rX . \
+    && webmail/install \
     && cp -r rspamd /etc/ && rm -r /etc/rspamd/override.d \
     && ln -s /etc/murder-site/rspamd /etc/rspamd/override.d \
     && ln -sf /etc/murder-site/murderd.conf /etc/murder/ \

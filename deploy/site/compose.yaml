@@ -1,6 +1,8 @@
 # One machine of a site; see docs/deploy/site.md. The settings are in
 # /etc/murder-site, so this file is the same everywhere and needs no changes.
 
+x-podman: {in_pod: false}
+
 x-program: &program
   image: localhost/murder-site:${MURDER_TAG:-latest}
   network_mode: host

@@ -5,6 +5,7 @@ import os
 import shutil
 import signal
 import subprocess
+import sys
 from pathlib import Path
 
 import containers
@@ -13,6 +14,8 @@ from polling import until
 
 NETWORK = "198.51.100."
 OUTSIDE = NETWORK + "1"  # the test itself: the DNS, other mail servers, clients
+# As in Debian 13. That of Debian 12 cannot use the host's network.
+COMPOSE = containers.CACHE / "podman-compose-1.3.0"
 BOOT = """
 hostname "$1"
 mount --bind "$2/etc" /etc
@@ -22,6 +25,13 @@ ip link set lo up
 touch "$2/booted"
 exec catatonit -P
 """
+
+
+def install_compose() -> None:
+    """Before containers.enter, as it needs PyPI."""
+    if not (COMPOSE / "bin/podman-compose").exists():
+        run(sys.executable, "-m", "venv", "--clear", COMPOSE)
+        run(COMPOSE / "bin/pip", "install", "podman-compose==1.3.0")
 
 
 def make_network() -> None:
@@ -42,6 +52,7 @@ class Machine:
         self.variables = containers.storage(
             self.folder, f'"{containers.CACHE}/storage"')
         self.variables["MURDER_TAG"] = containers.TAG
+        self.variables["PATH"] = f"{COMPOSE}/bin:/usr/sbin:/usr/bin"
         (self.folder / "backups").mkdir()
         run("cp", "-a", "/etc", self.folder)
         (self.folder / "etc/hosts").write_text("127.0.0.1 localhost\n")

@@ -23,7 +23,6 @@ from site_harness import (
 )
 from traffic import RECOVERY_S, Traffic
 
-containers.enter("site")
 site = site_harness.Site(False, "FLOATING_ADDRESS=" + FLOATING)
 test = site.test
 CAUSES = {"murder-haproxy": "HAProxy does not answer",

@@ -1,5 +1,6 @@
 """A site of deploy/site on three machines, set up by the manual's commands."""
 
+import concurrent.futures
 import contextlib
 import email.utils
 import functools
@@ -87,6 +88,8 @@ def texts(address: str, user: str, folder: str = "INBOX") -> list[bytes]:
 class Site:
     def __init__(self, witness: bool = False, *lines: str) -> None:
         """`lines` replace those of site.conf."""
+        machines.install_compose()
+        containers.enter("site")
         self.witness, self.lines = witness, lines
         machines.make_network()
         self.all = [Machine(f"mx{n}", 10 + n) for n in (1, 2, 3)]
@@ -116,8 +119,9 @@ class Site:
             shutil.copytree(self.first.settings, machine.settings)
 
     def up(self) -> None:
-        for machine in self.all:
-            machine.run("sh", "-ec", manual("podman-compose up"))
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            list(pool.map(lambda machine: machine.run(
+                "sh", "-ec", manual("podman-compose up")), self.all))
 
     @functools.cache  # noqa: B019
     def start(self) -> None:

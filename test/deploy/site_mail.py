@@ -11,7 +11,6 @@ import ssl
 import statistics
 from collections.abc import Callable
 
-import containers
 import outside
 import site_harness
 from compose_site import ANY_CERTIFICATE
@@ -32,7 +31,6 @@ from site_harness import (
     submission,
 )
 
-containers.enter("site")
 site = site_harness.Site()
 test, first, remote = site.test, site.first, site.remote
 AWAY = "jane@" + REMOTE

@@ -3,11 +3,9 @@
 
 import re
 
-import containers
 import site_harness
 from traffic import Traffic
 
-containers.enter("site")
 site = site_harness.Site(True)
 
 

@@ -15,6 +15,7 @@ from .processes import CERTIFICATE, SHARED, output
 from .settings import Settings
 
 TUNNEL_PORT = 2006
+TUNNEL = "tunnel.invalid"  # SNI names a service in this domain
 PRIVATE = Path("/run/haproxy")
 HEALTH = SHARED / "haproxy/health"
 # Roundcube's source address (RFC 7600). It names its clients by ID.
@@ -69,6 +70,7 @@ HTTP = ("web", "webmail")
 GLOBAL = f"""\
 global
 	log stdout format raw daemon
+	quiet
 	user haproxy
 	group haproxy
 	# It would reserve memory for all the files that a runtime allows.
@@ -109,7 +111,7 @@ def bind(where: int | str, options: str = "") -> str:
 
 def through_tunnel(name: str, address: str, service: str, options: str) -> str:
     return (f"\tserver {name} {address}:{TUNNEL_PORT} ssl {CREDENTIALS} "
-            f"sni str({service}) send-proxy-v2 tcp-ut 20s {options}\n")
+            f"sni str({service}.{TUNNEL}) send-proxy-v2 tcp-ut 20s {options}\n")
 
 
 def watchers(peers: dict[str, str]) -> str:
@@ -126,16 +128,16 @@ def watchers(peers: dict[str, str]) -> str:
                  f"{{ srv_is_up(own-{program}/own) }}\n")
     text += "\thttp-request return status 503\n"
     for program, (path, check) in PROGRAMS.items():
-        text += (f"backend own-{program}\n\tlog global\n\t{check}\n"
+        text += (f"backend own-{program}\n\t{check}\n"
                  f"\tserver own {SHARED}/{path} check\n")
     for program in (*PROGRAMS, "haproxy"):
-        text += f"backend {program}\n\toption httpchk GET /{program}\n"
+        text += f"backend {program}\n\tlog global\n\toption httpchk GET /{program}\n"
         if program in PROGRAMS:
             text += f"\tserver own {HEALTH} track own-{program}/own\n"
         for name, address in peers.items():
             text += through_tunnel(name, address, "health",
-                                   "check check-sni health check-send-proxy "
-                                   "check-ssl")
+                                   f"check check-sni health.{TUNNEL} "
+                                   "check-send-proxy check-ssl")
     return text
 
 
@@ -143,7 +145,7 @@ def tunnel() -> str:
     text = ("frontend tunnel\n"
             + bind(TUNNEL_PORT, f"accept-proxy ssl {CREDENTIALS} "
                    "ssl-min-ver TLSv1.3")
-            + "\tuse_backend tunnel-%[ssl_fc_sni]\n"
+            + "\tuse_backend tunnel-%[ssl_fc_sni,field(1,.)]\n"
             f"backend tunnel-health\n\tserver own {HEALTH}\n")
     for name, service in SERVICES.items():
         text += (f"backend tunnel-{name}\n\tserver own {SHARED}/"
@@ -242,7 +244,7 @@ policy = names
 commonName = supplied
 """)
     request = output("openssl", "req", "-new", "-key", PRIVATE / "key.pem",
-                     "-subj", "/CN=Murder site")
+                     "-subj", "/CN=*." + TUNNEL)
     processes.write(PRIVATE / "request.pem", request)
     certificate = output(
         "openssl", "ca", "-batch", "-notext", "-selfsign", "-config",

@@ -1,5 +1,6 @@
 """murderd, and the certificate that it passes on to the other programs."""
 
+import json
 import tempfile
 from pathlib import Path
 from typing import NoReturn
@@ -70,8 +71,9 @@ def copy_certificate() -> None:
 
 def add_certificate(site: Settings) -> None:
     """Otherwise each server would show a self-signed one of its own."""
-    if ((DATA / "certificate/current.pem").exists()
-            or "tls.acme.directory" in output("murderctl", "config", "show")):
+    acme = json.loads(output("murderctl", "--json", "config", "show",
+                             "tls.acme.directory"))["settings"][0]["value"]
+    if acme or (DATA / "certificate/current.pem").exists():
         return
     names = ",".join("DNS:" + name for name in (site.host, *site.servers))
     with tempfile.TemporaryDirectory() as folder:

@@ -27,7 +27,7 @@ FOLDERS = {
     "for-postfix": ("root", "postfix"),
     "for-rspamd": ("root", "_rspamd"),
     "webmail-imap": ("root", "www-data"),
-    "haproxy": ("root", "root"),
+    "haproxy": ("root", "haproxy"),
     "state": ("root", "murder"),
     "tls": ("root", "root"),
 }

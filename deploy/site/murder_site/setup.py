@@ -42,7 +42,7 @@ def await_users() -> set[str]:
         try:
             users = json.loads(output("murderctl", "--json", "user", "list"))
             nodes = json.loads(output("murderctl", "--json", "node", "list"))
-            if len(nodes["nodes"]) >= len(settings.read().machines):
+            if len(nodes["members"]) >= len(settings.read().machines):
                 return {user["name"] for user in users["users"]}
             why = "not all machines have joined"
         except subprocess.CalledProcessError as error:
