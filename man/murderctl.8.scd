@@ -244,9 +244,23 @@ These commands need no running daemon.
 *metadata list*
 	List the server's shared entries with their values.
 
-*dns* _domain_
-	Print the SRV and CNAME records by which mail clients find the servers of
-	_domain_, as lines of a zone file. They follow this node's *autoconfig.servers*.
+*dns* _domain_ [*--check*]
+	Print the DNS records of _domain_, as lines of a zone file. They follow this node's
+	*autoconfig.servers*: SRV and CNAME for mail clients, and MX, SPF, DMARC and DKIM
+	if that names MX hosts. DKIM keys that exist are always printed.
+
+	*--check* asks the node's name servers, and marks each record as _ok_, _missing_,
+	_wrong_, or _unknown_ if there is no answer within 15 seconds. It exits with 1
+	unless all are ok, but for that of an old DKIM key. The meaning counts: a stricter
+	DMARC policy, further senders in SPF and a fallback MX are fine. Each host must
+	have an address, and SPF must pass all those of the MX hosts.
+
+*dkim rotate* _domain_ [*--switch* [*--force*]]
+	Make a next DKIM key under a new selector, unless there is one, and print the
+	records of the keys. *--switch* then signs with it, and *dns* lists the old record
+	for 7 more days. A switch is refused while the DNS lacks the new record, and within
+	7 days of the last one; *--force* skips both checks. If the current key is lost,
+	the next one signs at once, and the switch ends the trouble *secrets_lost*.
 
 *api-token create* _name_ [*--domain* _domain_] [*--read-only*] [*--allow* _what_,...] [*--if-missing*]
 	Print a new Bearer token for the REST API on *listen.api* and *listen.apis*.

@@ -79,9 +79,15 @@ void ctl_print_dns(const json_t *result)
 {
 	const json_t *record;
 
-	FIELD_EACH (json_object_get(result, "records"), record)
-		printf("%-36s IN %-5s %s\n", ctl_text(record, "name"),
+	FIELD_EACH (json_object_get(result, "records"), record) {
+		printf("%-36s IN %-5s %s", ctl_text(record, "name"),
 		       ctl_text(record, "type"), ctl_text(record, "data"));
+		ctl_show(record, "{if purpose=dkim_next} ; the next key"
+				 "{elif purpose=dkim_old} ; the old key{end}"
+				 "{if state} ; {state}{if problem}: "
+				 "{problem}{end}{end}\n");
+	}
+	ctl_show_on(stderr, result, "{if note}note: {note}\n{end}");
 }
 
 #define PROBLEMS "{each problems}murderctl: {value}\n{end}"

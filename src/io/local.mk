@@ -37,6 +37,7 @@ src_io_libio_a_SOURCES = \
 	src/io/crash/oom.c src/io/crash/oom.h \
 	src/io/crash/watchdog.c src/io/crash/watchdog.h \
 	src/io/net/addr.c src/io/net/addr.h \
+	src/io/net/dns.c src/io/net/dns.h \
 	src/io/net/http_client.c src/io/net/http_client.h \
 	src/io/net/interfaces.c src/io/net/interfaces.h \
 	src/io/net/listener.c src/io/net/listener.h \

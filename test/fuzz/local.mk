@@ -177,6 +177,11 @@ test_fuzz_protocols_fuzz_policy_SOURCES = test/fuzz/protocols/fuzz_policy.c
 test_fuzz_protocols_fuzz_policy_LDADD = $(MTA_STACK)
 test_fuzz_protocols_fuzz_policy_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
+fuzz_programs += test/fuzz/protocols/fuzz_dns_judge
+test_fuzz_protocols_fuzz_dns_judge_SOURCES = test/fuzz/protocols/fuzz_dns_judge.c
+test_fuzz_protocols_fuzz_dns_judge_LDADD = $(MTA_STACK)
+test_fuzz_protocols_fuzz_dns_judge_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
+
 fuzz_programs += test/fuzz/protocols/fuzz_socketmap
 test_fuzz_protocols_fuzz_socketmap_SOURCES = test/fuzz/protocols/fuzz_socketmap.c
 test_fuzz_protocols_fuzz_socketmap_LDADD = $(MTA_STACK)

@@ -20,7 +20,7 @@ UNSHARE = ("unshare", "--mount", "--net", "--pid", "--fork", "--kill-child",
 ENTER = """
 ip link set lo up
 cd "$MURDER_OWN_NETWORK"
-: >hosts
+echo 127.0.0.1 localhost >hosts
 echo 'hosts: files dns' >nsswitch.conf
 printf 'nameserver 127.0.0.1\\noptions timeout:30 attempts:1\\n' >resolv.conf
 for file in *; do mount --bind $file /etc/$file; done

@@ -13,6 +13,13 @@ SITE = """autoconfig.servers = [ "imaps://mail.site.test",
     "submissions://mail.site.test", "https://mail.site.test",
     "smtp://mx1.site.test", "smtp://mx2.site.test" ];"""
 
+HOSTS = """
+mail.site.test. IN A 192.0.2.9
+mx1.site.test. IN A 192.0.2.1
+mx2.site.test. IN A 192.0.2.2
+mx2.site.test. IN AAAA 2001:db8::2
+"""
+
 
 def with_maps(node: Any) -> Any:
     """Before the node starts."""

@@ -90,6 +90,8 @@ SAMPLES = [
     ("addDomainAdministrator",),
     ("listDomains",),
     ("checkDomain",),
+    ("getDomainDns",),
+    ("rotateDkimKey", {"switch": False}),
     ("deleteDomainAdministrator",),
     ("deleteDomain", None, {"domain": "c.test"}),
     ("deleteUser",),

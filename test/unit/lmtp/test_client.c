@@ -1,4 +1,4 @@
-/* What the LMTP and SMTP client sends after DATA. */
+/* What the LMTP and SMTP client sends for an author, and after DATA. */
 #include <criterion/criterion.h>
 
 #include "lmtp/client.h"
@@ -48,4 +48,37 @@ Test(client, lmtp_passes_the_bytes_on)
 Test(client, smtp_sends_no_bare_line_ends)
 {
 	check(true, "a\r.\rRSET\r\r\n.\nb\r", "a . RSET \r\n..\r\nb\r\n.\r\n");
+}
+
+/* The relay takes XCLIENT, and answers it with `answer`. */
+static void check_author(const char *author, const char *answer,
+			 const char *sent)
+{
+	const char *offers = "250-relay\r\n250-AUTH PLAIN\r\n"
+			     "250 XCLIENT ADDR LOGIN\r\n";
+	struct lmtp_client client;
+
+	lmtp_client_init(&client, &(struct lmtp_client_config){
+					  .hostname = "n1",
+					  .smtp = true,
+					  .user = SLICE_LIT("u"),
+					  .password = SLICE_LIT("p"),
+					  .author = slice_str(author) });
+	reply(&client, "220 relay\r\n");
+	buf_clear(&client.out);
+	reply(&client, offers);
+	reply(&client, answer);
+	if (strncmp(answer, "220", 3) == 0)
+		reply(&client, offers);
+	cr_assert_str_eq(buf_cstr(&client.out), sent);
+	lmtp_client_fini(&client);
+}
+
+Test(client, an_author_takes_the_place_of_the_login)
+{
+	check_author("a +=b", "220 relay\r\n",
+		     "XCLIENT LOGIN=a+20+2B+3Db\r\nEHLO n1\r\n");
+	check_author("a", "550 no\r\n",
+		     "XCLIENT LOGIN=a\r\nAUTH PLAIN AHUAcA==\r\n");
+	check_author("", "235 ok\r\n", "AUTH PLAIN AHUAcA==\r\n");
 }

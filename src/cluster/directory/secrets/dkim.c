@@ -146,7 +146,8 @@ enum err dkim_apply(struct directory_apply *a,
 	struct dkim_keys keys;
 
 	(void)dkim_find(a->txn, edit->domain, &keys);
-	if (!sha256_eq(&keys.digest, &edit->digest))
+	if (!sha256_eq(&edit->digest, &keys.digest) &&
+	    !sha256_eq(&edit->digest, &(struct sha256){ 0 }))
 		return ERR_STALE;
 	add_setting(edit->domain, &name);
 	directory_setting_write(a, arena_slice(a->arena, buf_slice(&name)),

@@ -22,7 +22,7 @@ struct dkim_keys {
 	uint64_t switched_ms;
 	bool is_published;    /* a signer or `dns` has had `current` */
 	bool was_added;       /* with DOMAIN_SET, so it can be removed */
-	struct sha256 digest; /* of the stored row */
+	struct sha256 digest; /* of the stored row; zero: replace any */
 };
 
 /* False: it has none. `keys_r` can be edited and stored even then. */

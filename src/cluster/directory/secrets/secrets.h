@@ -81,7 +81,7 @@ enum secrets_action {
 	SECRETS_RELEASE = 4, /* it will delete it. INUSE: no server holds it */
 	/* Skips a secret that is sealed, is gone or has another stamp. */
 	SECRETS_SEAL = 5,
-	/* Replaces a row of dkim.h. STALE unless that has `digest`. */
+	/* Replaces a row of dkim.h. STALE if `digest` is another row's. */
 	SECRETS_DKIM = 6,
 };
 

@@ -98,9 +98,13 @@ enum err record_plan_dkim(struct record_step *step)
 				      field_string(step->record, "name"));
 		return ERR_END;
 	}
+	if (bytes_of(step, "public").len == 0)
+		return ERR_SYNTAX;
 	(void)dkim_find(step->txn, record_text(step, "name"), &keys);
 	if (step->only_data || !replaces(step, &keys))
 		return ERR_END;
+	/* The cluster may be making a key for the domain right now. */
+	keys.digest = (struct sha256){ 0 };
 	keys.current.public = bytes_of(step, "public");
 	keys.old = bytes_of(step, "old_public");
 	keys.switched_ms = field_number(step->record, "switched_ms");

@@ -53,8 +53,7 @@ static struct slice domain_of(struct slice name)
 	return domain;
 }
 
-/* A domain with only shared or foreign mailboxes waits until it is asked for.
- */
+/* A domain with only shared or foreign mailboxes gets its key on demand. */
 static enum err find_due(struct flow *flow, struct store_txn *txn)
 {
 	const struct settings *settings = flow->node->settings;

@@ -35,6 +35,7 @@ static const struct file {
 	{ ROOT "/modules/certificate.js", SCRIPT, admin_site_file_certificate },
 	{ ROOT "/modules/clicks.js", SCRIPT, page_files_file_clicks },
 	{ ROOT "/modules/cluster.js", SCRIPT, admin_site_file_cluster },
+	{ ROOT "/modules/dns.js", SCRIPT, admin_site_file_dns },
 	{ ROOT "/modules/ending.js", SCRIPT, page_files_file_ending },
 	{ ROOT "/modules/erasures.js", SCRIPT, admin_site_file_erasures },
 	{ ROOT "/modules/helpdesk.js", SCRIPT, admin_site_file_helpdesk },

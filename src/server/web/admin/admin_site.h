@@ -19,6 +19,7 @@ extern const unsigned char admin_site_file_accounts[];
 extern const unsigned char admin_site_file_api[];
 extern const unsigned char admin_site_file_certificate[];
 extern const unsigned char admin_site_file_cluster[];
+extern const unsigned char admin_site_file_dns[];
 extern const unsigned char admin_site_file_erasures[];
 extern const unsigned char admin_site_file_helpdesk[];
 extern const unsigned char admin_site_file_history[];

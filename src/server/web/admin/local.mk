@@ -11,6 +11,7 @@ admin_site_files = src/server/web/admin/page/admin.html \
 	src/server/web/admin/page/modules/api.js \
 	src/server/web/admin/page/modules/certificate.js \
 	src/server/web/admin/page/modules/cluster.js \
+	src/server/web/admin/page/modules/dns.js \
 	src/server/web/admin/page/modules/erasures.js \
 	src/server/web/admin/page/modules/helpdesk.js \
 	src/server/web/admin/page/modules/history.js \

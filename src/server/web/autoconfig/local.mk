@@ -7,4 +7,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/web/autoconfig/discover_job.c \
 	src/server/web/autoconfig/discover_job.h \
 	src/server/web/autoconfig/documents.c \
-	src/server/web/autoconfig/documents.h
+	src/server/web/autoconfig/documents.h \
+	src/server/web/autoconfig/zone.c \
+	src/server/web/autoconfig/zone.h

@@ -1,6 +1,7 @@
 // Aliases, groups and domains: names that have a list of users.
 
 import { api, get, path, session } from "./api.js";
+import { dnsCard } from "./dns.js";
 import { ask, askWithPreview, badge, button, card, confirmDomain, confirmed, danger, done, empty,
   evenInPart, facts, field, h, heading, hint, lines, link, list, note, primary, problem, prose,
   text, usage } from "./ui.js";
@@ -279,6 +280,7 @@ async function oneDomain(typed) {
         lines(administrators.map((user) => [
           link("users", user), cluster && danger("Remove", () => askRevoke(name, user), user),
         ]).concat(outsideLines(domain))) || empty("It has none of its own."))),
+    dnsCard(name),
   ];
 }
 
