@@ -6,5 +6,4 @@ src_mta_libmta_a_SOURCES = \
 	src/mta/dovecot_auth.c src/mta/dovecot_auth.h \
 	src/mta/policy.c src/mta/policy.h \
 	src/mta/session.c src/mta/session.h \
-	src/mta/dns_judge.c src/mta/dns_judge.h \
 	src/mta/socketmap.c src/mta/socketmap.h

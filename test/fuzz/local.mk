@@ -179,7 +179,7 @@ test_fuzz_protocols_fuzz_policy_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/protocols/fuzz_dns_judge
 test_fuzz_protocols_fuzz_dns_judge_SOURCES = test/fuzz/protocols/fuzz_dns_judge.c
-test_fuzz_protocols_fuzz_dns_judge_LDADD = $(MTA_STACK)
+test_fuzz_protocols_fuzz_dns_judge_LDADD = $(SERVER_STACK)
 test_fuzz_protocols_fuzz_dns_judge_LDFLAGS = $(AM_LDFLAGS) $(FUZZ_LDFLAGS)
 
 fuzz_programs += test/fuzz/protocols/fuzz_socketmap

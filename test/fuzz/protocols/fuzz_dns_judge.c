@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #include "base/panic.h"
-#include "mta/dns_judge.h"
+#include "server/web/autoconfig/dns_judge.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,10 +2,9 @@
 """The DNS records on the page of a domain, in Chromium."""
 
 import browser  # first: it makes the modules of test/scenario importable
-import dns_server
 from api_client import with_api
 from bootstrap_site import in_own_network
-from dkim_site import HOSTS, SITE, new_node, signer
+from dkim_site import HOSTS, SITE, dns_server, new_node, signer
 from interop import murder
 from page_steps import answer, choose, log_in
 

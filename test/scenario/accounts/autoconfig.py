@@ -53,7 +53,8 @@ def rows(document, path, *names):
 
 @test
 def it_is_off_until_valid_servers_are_named():
-    for url, fault in (("imaps://a", "submission"), ("smtp://a", "smtp://a"),
+    for url, fault in (("imaps://a", "submission"), ("lmtp://a", "lmtp://a"),
+                       ("smtp://a:587", "smtp://a:587"),
                        ("imaps://a<b", "a<b"), ("imaps://a:0", "a:0")):
         status, answer = reload('servers = [ "%s" ];' % url)
         assert status == 1 and fault in str(answer), answer

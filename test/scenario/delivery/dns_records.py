@@ -8,18 +8,18 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-import dns_server
 import murder
 from api_client import Api, new_token, with_api
 from backup_site import fails
 from bootstrap_site import in_own_network
 from certificate_site import await_trouble, troubles
-from dkim_site import HOSTS, SITE, new_node, openssl, signer
+from dkim_site import HOSTS, SITE, dns_server, new_node, openssl, signer
 from polling import until
 
 test = murder.Tests()
 
-SPF, DMARC, MX = ("a.test.", "TXT"), ("_dmarc.a.test.", "TXT"), ("a.test.", "MX")
+SPF, MX = ("a.test.", "TXT"), ("a.test.", "MX")
+DMARC = "_dmarc.a.test.", "TXT"
 
 
 def keys(node: Any) -> dict[str, str]:
@@ -100,8 +100,9 @@ def no_record_leads_mail_where_it_would_fail() -> None:
 @in_own_network
 def the_check_goes_by_meaning() -> None:
     with published() as (node, zone):
-        zone.add('''_spf.site.test. IN TXT "v=spf1 a:mx1.site.test/24 " "ip6:2001:db8::/33"
-                    loop.test. IN TXT "v=spf1 include:loop.test"''')
+        zone.add('_spf.site.test. IN TXT "v=spf1 a:mx1.site.test/24 " '
+                 '"ip6:2001:db8::/33"')
+        zone.add('loop.test. IN TXT "v=spf1 include:loop.test"')
         dkim = keys(node)["dkim"] + "._domainkey.a.test.", "TXT"
         (key,), both = zone.records[dkim], zone.records[MX]
         alias = "autoconfig.a.test.", "CNAME"
@@ -133,7 +134,8 @@ def the_check_goes_by_meaning() -> None:
                 (alias, ["mx1.site.test."], "clients wrong"),
                 (("mx1.site.test.", "A"), [], "mx wrong", "spf wrong")):
             before, zone.records[place] = zone.records[place], data
-            assert faults(node) == {tuple(one.split()) for one in expected}, data
+            assert faults(node) == {tuple(one.split())
+                                    for one in expected}, data
             zone.records[place] = before
         del zone.records[alias]
         zone.add("autoconfig.a.test. IN A 192.0.2.9")

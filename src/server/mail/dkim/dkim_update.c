@@ -25,6 +25,7 @@ void dkim_add_domain(struct slice typed, struct buf *out)
 	(void)slice_cut_end(&typed, '.');
 	idn_add_key(typed, &key);
 	if (ascii_only(buf_slice(&key)) ||
+	    /* tidy: allow names: for the DNS, not for an account */
 	    !idn_add_other_form(buf_slice(&key), out))
 		buf_add_slice(out, buf_slice(&key));
 	buf_fini(&key);

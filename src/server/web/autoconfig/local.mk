@@ -6,6 +6,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/web/autoconfig/autoconfig.h \
 	src/server/web/autoconfig/discover_job.c \
 	src/server/web/autoconfig/discover_job.h \
+	src/server/web/autoconfig/dns_judge.c \
+	src/server/web/autoconfig/dns_judge.h \
 	src/server/web/autoconfig/documents.c \
 	src/server/web/autoconfig/documents.h \
 	src/server/web/autoconfig/zone.c \

@@ -8,9 +8,9 @@
 #include "base/mem.h"
 #include "base/text/base64.h"
 #include "io/net/dns.h"
-#include "mta/dns_judge.h"
 #include "node/core/node.h"
 #include "server/core/json/json_fields.h"
+#include "server/web/autoconfig/dns_judge.h"
 
 #define HTTPS_PORT 443
 #define STRING_MAX 255 /* bytes of one string of a TXT record */

@@ -2,9 +2,9 @@
  * The rules of dns_judge.h. A question without an answer counts as one with no
  * records, and then overrules the verdict.
  */
-#include "mta/dns_judge.h"
+#include "server/web/autoconfig/dns_judge.h"
 
-#include <arpa/inet.h>
+#include "io/net/network.h"
 
 #define SPF_LOOKUPS_MAX 10 /* RFC 7208 section 4.6.4 */
 #define QUESTIONS_MAX 500
@@ -99,32 +99,23 @@ static struct dns_verdict judge_srv(struct judge *judge)
 
 /* ---- addresses ---- */
 
-static bool parse_address(struct slice text, bool is_v6, uint8_t *bytes_r)
-{
-	char copy[INET6_ADDRSTRLEN] = "";
-
-	if (text.len == 0 || text.len >= sizeof(copy))
-		return false;
-	memcpy(copy, text.data, text.len);
-	return inet_pton(is_v6 ? AF_INET6 : AF_INET, copy, bytes_r) == 1;
-}
-
 /* Is `judge->address` in one of the networks? Empty `length`: all bits. */
 static bool is_among(const struct judge *judge, struct slice networks,
 		     struct slice length)
 {
-	bool is_v6 = slice_has(judge->address, ':');
-	uint64_t bits = is_v6 ? 128 : 32;
-	uint8_t own[16], other[16];
+	uint64_t bits = slice_has(judge->address, ':') ? 128 : 32;
+	struct io_addr own, other;
 
-	if (!parse_address(judge->address, is_v6, own) ||
+	if (!io_addr_parse(judge->address, &own) ||
 	    (length.len > 0 && !slice_to_u64(length, bits, &bits)))
 		return false;
 	while (networks.len > 0)
-		if (parse_address(slice_cut(&networks, 0), is_v6, other) &&
-		    memcmp(own, other, bits / 8) == 0 &&
-		    (bits % 8 == 0 ||
-		     (own[bits / 8] ^ other[bits / 8]) >> (8 - bits % 8) == 0))
+		if (io_addr_parse(slice_cut(&networks, 0), &other) &&
+		    other.kind == own.kind &&
+		    memcmp(own.ip, other.ip, bits / 8) == 0 &&
+		    (bits % 8 == 0 || (own.ip[bits / 8] ^ other.ip[bits / 8]) >>
+						      (8 - bits % 8) ==
+					      0))
 			return true;
 	return false;
 }

@@ -2,8 +2,8 @@
  * Whether the DNS has a record that means what a mail site needs. Pure: the
  * caller answers its questions.
  */
-#ifndef MTA_DNS_JUDGE_H
-#define MTA_DNS_JUDGE_H
+#ifndef SERVER_AUTOCONFIG_DNS_JUDGE_H
+#define SERVER_AUTOCONFIG_DNS_JUDGE_H
 
 #include "base/arena.h"
 #include "base/buf.h"
@@ -36,6 +36,7 @@ struct dns_verdict {
 
 #define DNS_NO_ANSWER ((struct dns_verdict){ "unknown", "DNS gives no answer" })
 
+/* "unknown" if any answer that it needs is. */
 struct dns_verdict dns_judge(const struct dns_question *question);
 
 #endif
