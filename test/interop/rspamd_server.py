@@ -6,6 +6,7 @@
 
 It runs in a network namespace of its own, and is reached by a Unix socket. The
 stock configuration is not read, so no module that asks other hosts is loaded.
+Only the milter has its stock settings. The subject "pills" is spam.
 """
 
 import http.client
@@ -13,6 +14,7 @@ import json
 import os
 import shutil
 import socket
+import struct
 import subprocess
 import sys
 import tempfile
@@ -36,7 +38,16 @@ options {
     url_tld = "$DBDIR/tld";
 }
 logging { type = "console"; level = "info"; }
-actions { reject = 15; }
+actions { reject = 15; add_header = 6; }
+lua = "$DBDIR/rule.lua";
+worker "rspamd_proxy" {
+    .include "@ETC@/worker-proxy.inc"
+    bind_socket = "$DBDIR/milter mode=0666";
+}
+worker "normal" {
+    count = 1;
+    bind_socket = "127.0.0.1:11333";
+}
 classifier "bayes" {
     tokenizer { name = "osb"; }
     cache { path = "$DBDIR/cache.sqlite"; }
@@ -50,6 +61,13 @@ worker "controller" {
     bind_socket = "$DBDIR/socket mode=0666";
     bind_socket = "127.0.0.1:11334";
     password = "secret of rspamd";
+}
+"""
+
+RULE = """
+rspamd_config.PILLS = {
+    score = 8,
+    callback = function(task) return task:get_subject() == "pills" end,
 }
 """
 
@@ -80,7 +98,9 @@ class Rspamd:
         assert own_network or len(socket.if_nameindex()) == 1
         self.folder = Path(tempfile.mkdtemp(prefix="rspamd-"))
         self.folder.chmod(0o755)
-        (self.folder / "rspamd.conf").write_text(CONFIG)
+        (self.folder / "rspamd.conf").write_text(CONFIG.replace(
+            "@ETC@", str(peers.unpacked("rspamd") / "etc/rspamd")))
+        (self.folder / "rule.lua").write_text(RULE)
         (self.folder / "tld").write_text("org\n")
         with open(self.folder / "log", "wb") as log:
             self.process = subprocess.Popen(
@@ -100,6 +120,25 @@ class Rspamd:
 
     def settings(self) -> str:
         return f'rspamd.url = "unix:{self.folder}/socket";'
+
+    def filtered(self, subject: str) -> bytes:
+        """A message, with the fields that the milter has an MTA add."""
+        self.learned()
+        fields = [b"Subject\0%s\0" % subject.encode()]
+        with socket.socket(socket.AF_UNIX) as sock, sock.makefile("rb") as got:
+            sock.connect(f"{self.folder}/milter")
+            for packet in (b"O" + struct.pack("!III", 6, 0x1FF, 0x1FFFFF),
+                           b"Cmx\x004\0\x19192.0.2.1\0", b"M<a@example.net>\0",
+                           b"R<jane@example.org>\0", b"L" + fields[0], b"N",
+                           b"Btext\r\n", b"E"):
+                sock.sendall(struct.pack("!I", len(packet)) + packet)
+            while (reply := got.read(
+                    int.from_bytes(got.read(4), "big"))) != b"a":
+                assert reply[:1] in b"Ochim", reply
+                if reply[:1] in b"him":
+                    fields.append(reply[1 if reply[:1] == b"h" else 5:])
+        return b"".join(b"%s: %s\r\n" % tuple(field.split(b"\0")[:2])
+                        for field in fields) + b"\r\ntext\r\n"
 
     def learned(self) -> int:
         """The count of learned messages. It waits for rspamd to start."""

@@ -1,5 +1,9 @@
 #!/usr/bin/env python3
-"""Moves into and out of Junk train Debian's rspamd, in a private network."""
+"""Debian's rspamd, in a private network: moves into and out of Junk train it,
+and the manual's rule files what it calls spam."""
+
+import re
+from pathlib import Path
 
 import balancer
 import cluster
@@ -68,6 +72,26 @@ def a_wrong_password_loses_no_message():
             await_sent(node)
             assert rspamd.learned() == 1
             assert "secret of" not in node.log_text()
+
+
+@test
+def the_manuals_rule_files_spam_into_junk():
+    manual = Path(murder.ROOT, "docs/sieve.md").read_text()
+    rule = re.findall(r"```sieve\n(# \S+/spam.sieve\n.*?)```", manual, re.S)[0]
+    with rspamd_server.Rspamd() as rspamd:
+        script = rspamd.folder / "spam.sieve"
+        script.write_text(rule)
+        settings = f'{FOLDERS} sieve.before = "{script}";'
+        with murder.Node(settings=settings) as node:
+            node.user("jane")
+            with node.lmtp() as lmtp:
+                for one in (rspamd.filtered("pills"), rspamd.filtered("lunch"),
+                            b"Subject: pills\r\nX-Spam-Flag: YES\r\n\r\nx\r\n"):
+                    assert lmtp.deliver("a@b", ["jane"], one)["jane"][0] == 250
+            imap = node.imap("jane")
+            assert imap.select("INBOX")[1] == [b"1"]
+            assert imap.select("Junk")[1] == [b"2"]
+            assert imap.search(None, "SUBJECT pills")[1] == [b"1 2"]
 
 
 if reason := rspamd_server.missing():
