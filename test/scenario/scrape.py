@@ -37,7 +37,7 @@ def watched(node):
 
 
 def publish(node, text):
-    """Replaces that file. Its time is ahead, so that a slow test has two minutes."""
+    """Replaces that file. Its time is ahead, so that it lasts two minutes."""
     draft = node.checks.with_suffix(".new")
     draft.write_bytes(text.encode())
     os.utime(draft, (0, time.time() + 55))

@@ -10,6 +10,7 @@
 
 #include "base/attr.h"
 #include "base/panic.h"
+#include "base/text/base64.h"
 #include "io/tls/tls_ssl.h"
 
 #define BEGIN "-----BEGIN "
@@ -280,6 +281,23 @@ static void add_names(X509 *cert, struct buf *out)
 			 out);
 }
 
+/* The serial number is in DER, without the two bytes of its tag and length. */
+static void add_cert_id(X509 *cert, struct buf *out)
+{
+	const ASN1_OCTET_STRING *key = X509_get0_authority_key_id(cert);
+	unsigned char *serial = NULL;
+	int len = i2d_ASN1_INTEGER(X509_get0_serialNumber(cert), &serial);
+
+	if (key && len > 2 && serial[1] == len - 2) {
+		base64url_encode(slice_of(ASN1_STRING_get0_data(key),
+					  (size_t)ASN1_STRING_length(key)),
+				 out);
+		buf_add_octet(out, '.');
+		base64url_encode(slice_of(serial + 2, (size_t)len - 2), out);
+	}
+	OPENSSL_free(serial);
+}
+
 static void describe(STACK_OF(X509) * all, struct io_tls_bundle *bundle)
 {
 	X509 *cert = sk_X509_value(all, 0);
@@ -290,6 +308,7 @@ static void describe(STACK_OF(X509) * all, struct io_tls_bundle *bundle)
 	bundle->starts_ms = tls_time_ms(X509_get0_notBefore(cert));
 	bundle->expires_ms = tls_time_ms(X509_get0_notAfter(cert));
 	add_names(cert, &bundle->names);
+	add_cert_id(cert, &bundle->cert_id);
 	(void)X509_NAME_print_ex(issuer, X509_get_issuer_name(cert), 0,
 				 XN_FLAG_RFC2253);
 	tls_bio_take(issuer, &bundle->issuer);
@@ -358,5 +377,6 @@ void io_tls_bundle_fini(struct io_tls_bundle *bundle)
 	secret_fini(&bundle->pem);
 	buf_fini(&bundle->names);
 	buf_fini(&bundle->issuer);
+	buf_fini(&bundle->cert_id);
 	*bundle = (struct io_tls_bundle){ 0 };
 }

@@ -15,8 +15,9 @@ struct io_tls_bundle {
 	struct sha256 fingerprint; /* of the first one */
 	uint64_t starts_ms;        /* since 1970 */
 	uint64_t expires_ms;
-	struct buf names;  /* of hosts, separated by spaces; printable ASCII */
-	struct buf issuer; /* likewise ASCII */
+	struct buf names;   /* of hosts, separated by spaces; printable ASCII */
+	struct buf issuer;  /* likewise ASCII */
+	struct buf cert_id; /* RFC 9773 section 4.1; empty: it has none */
 	struct io_tls_verdict verdict;
 };
 

@@ -5,8 +5,11 @@
  *     for each name: AUTHORIZATION [-> CHALLENGE -> AUTHORIZATION ...]
  *   -> ORDER ... -> FINALIZE [-> ORDER ...] -> DOWNLOAD
  *
- * Any error ends the order, with two exceptions: a refused nonce, and a passing
- * failure once the certificate may exist, which counts against rate limits.
+ * An inquiry is DIRECTORY -> RENEWAL_INFO.
+ *
+ * An error ends the order, except for a refused nonce, name or `replaces`, a
+ * short Retry-After, and a passing failure once the certificate may exist,
+ * which counts against rate limits.
  */
 #include "server/certificate/acme.h"
 
@@ -15,11 +18,14 @@
 #include "base/text/ascii.h"
 #include "base/text/base64.h"
 #include "io/tls/tls_key.h"
+#include "jmap/message/dates.h"
 
 #define REPEATS_MAX 10 /* of one request */
 #define POLL_MS 1000   /* and this much more each time */
 #define POLL_MAX_MS 5000
-#define NONCE_MAX 512 /* bytes */
+#define PAUSE_MAX_MS 60000 /* a longer Retry-After ends the order */
+#define REASON_MAX 300     /* bytes about the first invalid name */
+#define NONCE_MAX 512      /* bytes */
 
 #define ERROR_PREFIX "urn:ietf:params:acme:error:"
 
@@ -32,7 +38,8 @@ enum phase {
 	CHALLENGE,
 	ORDER,
 	FINALIZE,
-	DOWNLOAD
+	DOWNLOAD,
+	RENEWAL_INFO
 };
 
 /* ---- JSON ---- */
@@ -86,6 +93,15 @@ static bool is_url(const char *text)
 
 /* ---- failures ---- */
 
+static void clean(struct buf *text, size_t max)
+{
+	if (text->len > max)
+		text->len = max;
+	for (size_t i = 0; i < text->len; i++)
+		if (!ascii_is_printable(text->data[i]))
+			text->data[i] = '?';
+}
+
 static void fail(struct acme_order *order, const char *fmt, ...)
 	printf_like(2, 3);
 
@@ -97,17 +113,13 @@ static void fail(struct acme_order *order, const char *fmt, ...)
 	va_start(args, fmt);
 	buf_vprintf(problem, fmt, args);
 	va_end(args);
-	if (problem->len > ACME_PROBLEM_MAX)
-		problem->len = ACME_PROBLEM_MAX;
-	for (size_t i = 0; i < problem->len; i++)
-		if (problem->data[i] < ' ' || problem->data[i] > '~')
-			problem->data[i] = '?';
+	clean(problem, ACME_PROBLEM_MAX);
 	order->outcome = ACME_FAILED;
 }
 
-/* With a problem document (section 6.7), or else with `otherwise`. */
-static void fail_with(struct acme_order *order, const char *what,
-		      const json_t *problem, const char *otherwise)
+/* A problem document (section 6.7), or else `otherwise`. */
+static void add_reason(const json_t *problem, const char *otherwise,
+		       struct buf *out)
 {
 	const json_t *first =
 		json_array_get(json_object_get(problem, "subproblems"), 0);
@@ -116,11 +128,44 @@ static void fail_with(struct acme_order *order, const char *what,
 	if (slice_has_prefix(slice_str(type), SLICE_LIT(ERROR_PREFIX)))
 		type += strlen(ERROR_PREFIX);
 	if (!*type)
-		fail(order, "%s: %s", what, otherwise);
+		buf_add_str(out, otherwise);
 	else
-		fail(order, "%s: %s: %s%s%s", what, type,
-		     text_of(problem, "detail"), first ? "; " : "",
-		     text_of(first, "detail"));
+		buf_printf(out, "%s: %s%s%s", type, text_of(problem, "detail"),
+			   first ? "; " : "", text_of(first, "detail"));
+}
+
+static void fail_with(struct acme_order *order, const char *what,
+		      const json_t *problem, const char *otherwise)
+{
+	struct buf reason = { 0 };
+
+	add_reason(problem, otherwise, &reason);
+	fail(order, "%s: %s", what, buf_cstr(&reason));
+	buf_fini(&reason);
+}
+
+/* False: the identifier in `subject` is no name that is still in the order. */
+static bool note_invalid(struct acme_order *order, const json_t *subject,
+			 const json_t *problem, const char *otherwise)
+{
+	const struct settings_domains *names = &order->settings->names;
+	const char *name =
+		text_of(json_object_get(subject, "identifier"), "value");
+	size_t at = slice_index_nocase(
+		slice_str(name), (const char *const *)names->at, names->count);
+
+	if (at >= names->count ||
+	    !((order->ordered & ~order->invalid) >> at & 1))
+		return false;
+	if (order->invalid) {
+		buf_printf(&order->refusal, "; nor %s", name);
+	} else {
+		buf_printf(&order->refusal, "cannot validate %s: ", name);
+		add_reason(problem, otherwise, &order->refusal);
+	}
+	clean(&order->refusal, order->invalid ? ACME_PROBLEM_MAX : REASON_MAX);
+	order->invalid |= 1U << at;
+	return true;
 }
 
 /* ---- requests ---- */
@@ -205,6 +250,52 @@ static json_t *contacts_of(const struct settings_acme *settings)
 			       : json_array();
 }
 
+static bool is_inquiry(const struct acme_order *order)
+{
+	return !order->jwk;
+}
+
+/* RFC 9773 section 4.1 */
+static void ask_for_window(struct acme_order *order)
+{
+	const char *url = text_of(order->directory, "renewalInfo");
+	struct slice base = slice_str(url);
+
+	if (!is_url(url)) {
+		fail(order, "the authority has no renewal information");
+		return;
+	}
+	(void)slice_cut_end(&base, '/');
+	order->phase = RENEWAL_INFO;
+	buf_set(&order->request.url, base);
+	buf_printf(&order->request.url, "/%s", order->cert_id);
+}
+
+static uint64_t time_of(const json_t *window, const char *key)
+{
+	int64_t seconds;
+
+	if (!jmap_utc_date_parse(slice_str(text_of(window, key)), &seconds))
+		return 0;
+	return seconds > 0 ? (uint64_t)seconds * 1000 : 1;
+}
+
+static void on_window(struct acme_order *order,
+		      const struct acme_response *response, json_t *body)
+{
+	const json_t *window = json_object_get(body, "suggestedWindow");
+
+	order->window_start_ms = time_of(window, "start");
+	order->window_end_ms = time_of(window, "end");
+	if (order->window_start_ms == 0 ||
+	    order->window_end_ms <= order->window_start_ms) {
+		fail(order, "the renewal information has no valid window");
+		return;
+	}
+	order->retry_after_ms = response->retry_after_ms;
+	order->outcome = ACME_ADVISED;
+}
+
 static void on_directory(struct acme_order *order,
 			 const struct acme_response *response unused_arg,
 			 json_t *body)
@@ -212,7 +303,9 @@ static void on_directory(struct acme_order *order,
 	const json_t *meta = json_object_get(body, "meta");
 
 	order->directory = json_incref(body);
-	if (!is_url(text_of(body, "newNonce")))
+	if (is_inquiry(order))
+		ask_for_window(order);
+	else if (!is_url(text_of(body, "newNonce")))
 		fail(order, "tls.acme.directory is not an ACME directory");
 	else if (json_is_true(json_object_get(meta, "externalAccountRequired")))
 		fail(order, "the authority needs an external account binding; "
@@ -225,6 +318,13 @@ static void on_directory(struct acme_order *order,
 			       contacts_of(order->settings)));
 }
 
+/* RFC 9773 section 5 */
+static bool replaces(const struct acme_order *order)
+{
+	return *order->cert_id &&
+	       json_object_get(order->directory, "renewalInfo");
+}
+
 static void place_order(struct acme_order *order,
 			const struct acme_response *response unused_arg,
 			json_t *body unused_arg)
@@ -232,12 +332,15 @@ static void place_order(struct acme_order *order,
 	const struct settings_domains *names = &order->settings->names;
 	json_t *identifiers = json_array();
 
+	order->ordered = acme_all_names(order->settings) & ~order->invalid;
 	for (unsigned i = 0; i < names->count; i++)
-		json_array_append_new(identifiers,
-				      json_pack("{ss ss}", "type", "dns",
-						"value", names->at[i]));
+		if (order->ordered >> i & 1)
+			json_array_append_new(
+				identifiers, json_pack("{ss ss}", "type", "dns",
+						       "value", names->at[i]));
 	post(order, NEW_ORDER, text_of(order->directory, "newOrder"),
-	     json_pack("{so}", "identifiers", identifiers));
+	     json_pack("{so ss*}", "identifiers", identifiers, "replaces",
+		       replaces(order) ? order->cert_id : NULL));
 }
 
 /* Status 200: the account exists, and has kept its old contact. */
@@ -268,6 +371,8 @@ static void authorize(struct acme_order *order)
 
 	if (url)
 		post(order, AUTHORIZATION, json_string_value(url), NULL);
+	else if (order->ordered & order->invalid)
+		order->outcome = ACME_INVALID_NAMES;
 	else
 		post(order, ORDER, buf_cstr(&order->order_url), NULL);
 }
@@ -275,7 +380,9 @@ static void authorize(struct acme_order *order)
 static void on_new_order(struct acme_order *order,
 			 const struct acme_response *response, json_t *body)
 {
+	json_decref(order->order);
 	order->order = json_incref(body);
+	order->authorized = 0;
 	buf_set(&order->order_url, slice_str(response->location));
 	authorize(order);
 }
@@ -328,7 +435,10 @@ static void on_authorization(struct acme_order *order,
 	struct buf what = { 0 };
 
 	buf_printf(&what, "cannot validate %s", name);
-	if (has_status(body, "valid")) {
+	if (has_status(body, "valid") ||
+	    (has_status(body, "invalid") &&
+	     note_invalid(order, body, json_object_get(challenge, "error"),
+			  "invalid"))) {
 		order->authorized++;
 		order->has_answered = false;
 		order->polls = 0;
@@ -352,9 +462,14 @@ static void on_authorization(struct acme_order *order,
 static void finalize(struct acme_order *order, const char *url)
 {
 	const struct settings_domains *names = &order->settings->names;
+	char *ordered[ACME_NAMES_MAX];
 	struct buf request = { 0 };
+	size_t count = 0;
 
-	io_tls_key_request(order->key, names->at, names->count, &request);
+	for (unsigned i = 0; i < names->count; i++)
+		if (order->ordered >> i & 1)
+			ordered[count++] = names->at[i];
+	io_tls_key_request(order->key, ordered, count, &request);
 	order->has_finalized = true;
 	post(order, FINALIZE, url,
 	     json_pack("{so}", "csr", encoded(buf_slice(&request))));
@@ -400,31 +515,66 @@ static const struct {
 	[ORDER] = { "cannot read the order", on_order },
 	[FINALIZE] = { "cannot finalize the order", on_order },
 	[DOWNLOAD] = { "cannot download the certificate", on_download },
+	[RENEWAL_INFO] = { "cannot read the renewal information", on_window },
 };
 
 /* ---- responses ---- */
 
+/*
+ * A refused order may do without a part. Besides alreadyReplaced, an authority
+ * refuses `replaces` if another node's account has ordered that certificate.
+ */
+static bool amend_order(struct acme_order *order, const json_t *problem)
+{
+	const json_t *parts = json_object_get(problem, "subproblems");
+
+	for (size_t i = 0; i < json_array_size(parts); i++)
+		if (note_invalid(order, json_array_get(parts, i),
+				 json_array_get(parts, i), "refused"))
+			order->outcome = ACME_INVALID_NAMES;
+	if (order->outcome == ACME_INVALID_NAMES)
+		return true;
+	if (!replaces(order))
+		return false;
+	order->cert_id = "";
+	place_order(order, NULL, NULL);
+	return true;
+}
+
+static bool has_type(const json_t *problem, const char *type)
+{
+	return strcmp(text_of(problem, "type"), type) == 0;
+}
+
 static void take_error(struct acme_order *order,
 		       const struct acme_response *response, const json_t *body)
 {
-	bool may_repeat =
-		order->phase != DIRECTORY && order->repeats++ < REPEATS_MAX;
-	bool is_passing = response->status == 0 || response->status >= 500 ||
-			  (response->status == 429 && order->phase != FINALIZE);
+	uint64_t wait_ms = response->retry_after_ms;
+	bool may_repeat = !is_inquiry(order) && order->repeats++ < REPEATS_MAX;
+	bool is_limited = response->status == 429 ||
+			  has_type(body, ERROR_PREFIX "rateLimited");
+	bool is_down = response->status == 0 || response->status >= 500;
+	bool is_brief = (is_limited || is_down) && wait_ms > 0 &&
+			wait_ms <= PAUSE_MAX_MS;
+	bool may_exist = order->has_finalized &&
+			 (is_down || (is_limited && order->phase != FINALIZE));
 
-	if (may_repeat && response->retry_after_ms == 0 &&
-	    strcmp(text_of(body, "type"), ERROR_PREFIX "badNonce") == 0) {
+	if (may_repeat && order->phase != DIRECTORY && wait_ms == 0 &&
+	    has_type(body, ERROR_PREFIX "badNonce")) {
 		emit(order);
-	} else if (may_repeat && is_passing && order->has_finalized) {
+	} else if (may_repeat && (is_brief || may_exist)) {
 		pause_for(order, response);
 		/* The order's status shows whether FINALIZE has taken effect.
 		 */
 		if (order->phase == FINALIZE)
 			post(order, ORDER, buf_cstr(&order->order_url), NULL);
-		else
+		else if (order->phase != DIRECTORY)
 			emit(order);
-	} else {
-		order->retry_after_ms = response->retry_after_ms;
+	} else if (order->phase != NEW_ORDER || order->awaits_nonce ||
+		   is_limited || is_down || wait_ms > 0 ||
+		   !amend_order(order, body)) {
+		order->retry_after_ms = wait_ms;
+		order->may_pass = is_limited || is_down;
 		fail_with(order, phases[order->phase].failure, body,
 			  response->why);
 	}
@@ -456,16 +606,26 @@ void acme_order_feed(struct acme_order *order,
 	json_decref(body);
 }
 
+void acme_inquiry_init(struct acme_order *order,
+		       const struct settings_acme *settings,
+		       const char *cert_id)
+{
+	*order = (struct acme_order){ .settings = settings,
+				      .cert_id = cert_id,
+				      .phase = DIRECTORY };
+	buf_set(&order->request.url, slice_str(settings->directory));
+}
+
 void acme_order_init(struct acme_order *order,
 		     const struct settings_acme *settings,
-		     struct slice account_key, struct slice key)
+		     struct slice account_key, struct slice key,
+		     const char *cert_id)
 {
 	struct buf point = { 0 };
 
-	*order = (struct acme_order){ .settings = settings,
-				      .account_key = account_key,
-				      .key = key,
-				      .phase = DIRECTORY };
+	acme_inquiry_init(order, settings, cert_id);
+	order->account_key = account_key;
+	order->key = key;
 	MUST(io_tls_key_point(account_key, &point));
 	order->jwk = json_pack(
 		"{ss ss so so}", "kty", "EC", "crv", "P-256", "x",
@@ -473,7 +633,14 @@ void acme_order_init(struct acme_order *order,
 		"y",
 		encoded(slice_from(buf_slice(&point), IO_TLS_COORDINATE_SIZE)));
 	buf_fini(&point);
-	buf_set(&order->request.url, slice_str(settings->directory));
+}
+
+void acme_order_omit(struct acme_order *order)
+{
+	MUST(order->outcome == ACME_INVALID_NAMES &&
+	     order->invalid != acme_all_names(order->settings));
+	order->outcome = ACME_SEND;
+	place_order(order, NULL, NULL);
 }
 
 void acme_order_fini(struct acme_order *order)
@@ -483,6 +650,7 @@ void acme_order_fini(struct acme_order *order)
 	buf_fini(&order->challenge);
 	buf_fini(&order->chain);
 	buf_fini(&order->problem);
+	buf_fini(&order->refusal);
 	json_decref(order->jwk);
 	json_decref(order->directory);
 	json_decref(order->order);

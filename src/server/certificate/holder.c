@@ -348,6 +348,14 @@ bool certificate_publish(struct certificate_holder *holder,
 	return true;
 }
 
+const struct io_tls_bundle *
+certificate_bundle_of(const struct certificate_holder *holder,
+		      const struct certificate_record *record)
+{
+	return certificate_is_held(holder, &record->digest) ? &holder->held
+							    : NULL;
+}
+
 static uint64_t lacked_ms(const struct certificate_holder *holder)
 {
 	return holder->lacks_since_ms

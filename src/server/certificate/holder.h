@@ -30,6 +30,11 @@ struct certificate_publication {
 must_use bool certificate_publish(struct certificate_holder *holder,
 				  struct certificate_publication *publication);
 
+/* The record's bundle, or NULL if this node lacks it. */
+const struct io_tls_bundle *
+certificate_bundle_of(const struct certificate_holder *holder,
+		      const struct certificate_record *record);
+
 /* How long this node has lacked it, if only because no node offers it; or 0. */
 uint64_t certificate_unoffered_ms(const struct certificate_holder *holder);
 

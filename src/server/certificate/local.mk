@@ -2,6 +2,7 @@
 
 src_server_libserver_a_SOURCES += \
 	src/server/certificate/acme.c src/server/certificate/acme.h \
+	src/server/certificate/advice.c src/server/certificate/advice.h \
 	src/server/certificate/challenge.c src/server/certificate/challenge.h \
 	src/server/certificate/exchange.c \
 	src/server/certificate/files.c src/server/certificate/files.h \

@@ -1,5 +1,6 @@
 /*
- * Runs an ACME order (acme.h) when the schedule wants one (schedule.h).
+ * Runs an ACME order or inquiry (acme.h) when the schedule wants one
+ * (schedule.h).
  *
  * An attempt is recorded as failed before the authority is contacted. If this
  * node dies, the next leader thus waits as after any failure, and then starts
@@ -9,13 +10,17 @@
 
 #include <stdio.h>
 
+#include "base/compare.h"
 #include "base/fault.h"
 #include "base/log.h"
+#include "base/random.h"
 #include "base/text/units.h"
+#include "cluster/directory/directory_fsm.h"
 #include "io/net/http_client.h"
 #include "io/tls/tls_key.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_read.h"
+#include "node/core/trust/copy_settings.h"
 #include "node/flow/job.h"
 #include "server/certificate/files.h"
 #include "server/certificate/holder.h"
@@ -23,8 +28,8 @@
 #include "server/core/conn/server.h"
 #include "server/core/settings/majority.h"
 
-#define LOOK_MS 500   /* while an order is due, or may be soon */
-#define IDLE_MS 10000 /* otherwise, as the time of day can jump */
+#define LOOK_MS 500    /* while something is due */
+#define IDLE_MS 600000 /* between two looks, at most */
 #define REQUEST_MS 30000
 #define AGAIN_MS 1000    /* after a failure of the directory */
 #define OVERDUE_MS 60000 /* until an order that does not begin is a trouble */
@@ -79,6 +84,12 @@ static bool wants_order(const struct node *node,
 	return !schedule->is_off && node_time_ms(node) >= schedule->next_ms;
 }
 
+static bool wants_advice(const struct node *node,
+			 const struct acme_schedule *schedule)
+{
+	return !schedule->is_off && node_time_ms(node) >= schedule->inquiry_ms;
+}
+
 static struct flow_next give_up(struct flow *flow, const char *problem)
 {
 	buf_add_str(&run_of(flow)->problem, problem);
@@ -110,7 +121,8 @@ static enum err load_keys(struct flow *flow)
 		return err;
 	io_tls_key_make(&run->key);
 	acme_order_init(&run->order, run->settings,
-			buf_slice(&run->account_key), buf_slice(&run->key));
+			buf_slice(&run->account_key), buf_slice(&run->key),
+			run->schedule.cert_id);
 	return ERR_NONE;
 }
 
@@ -137,7 +149,9 @@ static enum err make_bundle(struct flow *flow)
 		    IO_TLS_BROKEN | IO_TLS_EXPIRED, &run->problem))
 		return ERR_INVALID;
 	certificate_record_of(&run->bundle, record);
-	memcpy(record->order, run->schedule.order, sizeof(record->order));
+	acme_order_digest(run->settings,
+			  acme_all_names(run->settings) & ~run->order.invalid,
+			  record->order);
 	return ERR_NONE;
 }
 
@@ -152,7 +166,28 @@ enum {
 
 static struct flow_next get_keys(struct flow *flow)
 {
+	if (run_of(flow)->order.settings) /* an inquiry needs none */
+		return flow_go(flow, NEXT);
 	return flow_on_pool(flow, load_keys, NEXT);
+}
+
+/* False: the attempt ends, and `problem` says why. */
+static bool omit_names(const struct node *node, struct run *run)
+{
+	struct acme_order *order = &run->order;
+	enum acme_omission verdict =
+		acme_schedule_omit(&run->schedule, run->settings,
+				   order->invalid, node_time_ms(node));
+
+	if (verdict == ACME_OMIT) {
+		acme_order_omit(order);
+		return true;
+	}
+	buf_add_slice(&run->problem, buf_slice(&order->refusal));
+	if (verdict == ACME_OMIT_LATER)
+		buf_add_str(&run->problem, "; the present certificate stays "
+					   "for now, as this may pass");
+	return false;
 }
 
 static struct flow_next next_request(struct flow *flow)
@@ -161,12 +196,18 @@ static struct flow_next next_request(struct flow *flow)
 	struct acme_order *order = &run->order;
 	struct acme_attempt *attempt = &run->schedule.attempt;
 
+	if (order->outcome == ACME_INVALID_NAMES &&
+	    !omit_names(flow->node, run))
+		return flow_end(flow, ERR_CANNOT);
 	switch (order->outcome) {
+	case ACME_ADVISED:
+		return flow_end(flow, ERR_NONE);
 	case ACME_ISSUED:
 		return flow_on_pool(flow, make_bundle, STORE);
 	case ACME_FAILED:
 		run->retry_after_ms = order->retry_after_ms;
 		return give_up(flow, buf_cstr(&order->problem));
+	case ACME_INVALID_NAMES:
 	case ACME_SEND:
 		break;
 	}
@@ -284,6 +325,8 @@ static const struct flow_table order_table =
 enum {
 	READ,
 	BEGIN,
+	INQUIRE,
+	ADVISED,
 	ORDER,
 	JUDGE,
 	REREAD,
@@ -315,12 +358,43 @@ static struct flow_next begin(struct flow *flow)
 	const struct node *node = flow->node;
 	struct run *run = run_of(flow);
 
+	run->deadline_ms = job_now_ms(job_of(flow)) + ACME_ORDER_MS;
+	if (leads(node) && wants_advice(node, &run->schedule) &&
+	    !wants_order(node, &run->schedule)) {
+		acme_advice_begin(&run->schedule.advice, node_time_ms(node));
+		return acme_advice_propose(flow, &run->schedule.record,
+					   &run->schedule.advice, INQUIRE);
+	}
 	if (!leads(node) || !wants_order(node, &run->schedule))
 		return flow_end(flow, ERR_NONE);
-	run->deadline_ms = job_now_ms(job_of(flow)) + ACME_ORDER_MS;
 	acme_schedule_begin(&run->schedule, node->identity.name,
 			    node_time_ms(node));
 	return acme_attempt_propose(flow, &run->schedule.attempt, ORDER);
+}
+
+static struct flow_next inquire(struct flow *flow)
+{
+	struct run *run = run_of(flow);
+
+	acme_inquiry_init(&run->order, run->settings, run->schedule.cert_id);
+	return flow_call(flow, &order_table, ADVISED);
+}
+
+/* A failure is no trouble, as the certificate is renewed without advice too. */
+static struct flow_next record_advice(struct flow *flow)
+{
+	struct run *run = run_of(flow);
+
+	if (run->order.outcome == ACME_SEND || flow->node->stopping)
+		return flow_end(flow, flow->err);
+	if (flow->err)
+		LOG_DEBUG("no advice on the certificate's renewal: %s",
+			  buf_cstr(&run->problem));
+	acme_advice_end(&run->schedule.advice, &run->order,
+			node_time_ms(flow->node),
+			random_u64(flow->node->random));
+	return acme_advice_propose(flow, &run->schedule.record,
+				   &run->schedule.advice, FLOW_DONE);
 }
 
 static struct flow_next order(struct flow *flow)
@@ -337,8 +411,11 @@ static struct flow_next judge(struct flow *flow)
 	uint64_t time_ms = node_time_ms(flow->node);
 
 	if (!flow->err) {
-		acme_attempt_succeed(attempt, time_ms,
-				     &run->publication.record);
+		acme_attempt_succeed(attempt, time_ms, &run->publication.record,
+				     buf_cstr(&run->order.refusal));
+		if (run->order.invalid)
+			LOG_WARN("the new certificate lacks a name: %s",
+				 attempt->problem);
 		return flow_go(flow, REREAD);
 	}
 	if (run->problem.len == 0)
@@ -390,7 +467,10 @@ static struct flow_next check_recorded(struct flow *flow)
 
 static const struct flow_step steps[] = {
 	[READ] = { "read the schedule", read_directory, THEN(BEGIN) },
-	[BEGIN] = { "record the attempt", begin, THEN(ORDER) },
+	[BEGIN] = { "record the attempt", begin, THEN(INQUIRE, ORDER) },
+	[INQUIRE] = { "ask when to renew", inquire, THEN(ADVISED) },
+	[ADVISED] = { "record the advice", record_advice, THEN_END,
+		      TAKES_ERRORS },
 	[ORDER] = { "order", order, THEN(JUDGE) },
 	[JUDGE] = { "judge the result", judge, THEN(REREAD), TAKES_ERRORS },
 	[REREAD] = { "read the attempt", reread, THEN(RECORD) },
@@ -452,19 +532,42 @@ static bool look(struct acme_orderer *orderer)
 	return orderer->overdue_since_ms != 0;
 }
 
-static bool must_order(struct job *job)
+/* Only the leader has a timer. An election or a reload rouses the others. */
+static bool has_work(struct job *job)
 {
 	struct acme_orderer *orderer = job->state;
+	const struct acme_schedule *seen = &orderer->seen;
 	const struct node *node = job->node;
-	bool is_overdue = look(orderer);
-	bool is_far = orderer->is_active &&
-		      (orderer->seen.is_off ||
-		       orderer->seen.next_ms > node_time_ms(node) + IDLE_MS) &&
-		      certificate_unoffered_ms(node->server->certificate) == 0;
+	uint64_t now_ms = node_time_ms(node), next_ms = 0;
+	bool is_overdue;
 
-	if (node->settings->tls_acme.directory)
-		job_run_within(job, is_far ? IDLE_MS : LOOK_MS);
-	return is_overdue && leads(node);
+	if (!node->settings->tls_acme.directory || !node_leads(node, 0))
+		return false;
+	is_overdue = look(orderer);
+	if (node->is_witness || (orderer->is_active && seen->is_off))
+		next_ms = UINT64_MAX;
+	else if (orderer->is_active && (seen->is_held || !seen->record.exists))
+		next_ms = min_u64(seen->next_ms, seen->inquiry_ms);
+	job_run_within(job, min_u64(max_u64(next_ms, now_ms + LOOK_MS) - now_ms,
+				    IDLE_MS));
+	return leads(node) && orderer->is_active &&
+	       (is_overdue ||
+		(wants_advice(node, seen) && !wants_order(node, seen)));
+}
+
+/* On the directory's applier. */
+static void on_applied(void *arg, const struct node_event *event)
+{
+	for (size_t i = 0; i < event->directory.count; i++) {
+		const struct directory_event *one = &event->directory.events[i];
+
+		if (one->kind == DIRECTORY_EVENT_MANY ||
+		    (one->kind == DIRECTORY_EVENT_SETTING &&
+		     (slice_has_prefix(one->name,
+				       SLICE_LIT(CERTIFICATE_PREFIX)) ||
+		      slice_eq(one->name, SLICE_LIT(COPY_SETTING_OUTBOUND)))))
+			job_wake(arg);
+	}
 }
 
 /* ---- life ---- */
@@ -474,6 +577,8 @@ static void init(struct job *job)
 	struct acme_orderer *orderer = job->state;
 
 	orderer->started_ms = job_now_ms(job);
+	node_subscribe(&job->node->events, NODE_EVENT_DIRECTORY_APPLIED,
+		       on_applied, job);
 }
 
 static void stop(struct job *job)
@@ -495,15 +600,28 @@ const struct job_type acme_job = {
 	.name = "acme",
 	JOB_STATE(struct acme_orderer),
 	.table = &table,
-	.is_wanted = must_order,
+	.is_wanted = has_work,
 	.first_ms = LOOK_MS,
-	.wakes = JOB_ON(DIRECTORY_ADVANCED) | JOB_ON(OUTBOUND_CHANGED),
+	.wakes = JOB_ON(OUTBOUND_CHANGED),
 	.gather_ms = LOOK_MS / 2,
 	.init = init,
 	.end = attempt_ended,
 	.stop = stop,
 	.fini = fini,
 };
+
+static void add_missing(const struct settings_domains *names,
+			acme_names covered, struct buf *out)
+{
+	const char *before = "the certificate lacks ";
+
+	for (unsigned i = 0; i < names->count; i++) {
+		if (covered >> i & 1)
+			continue;
+		buf_printf(out, "%s%s", before, names->at[i]);
+		before = ", ";
+	}
+}
 
 /* Only the leader reports a failure, so that `status` has it once. */
 void acme_describe_trouble(const struct node *node, struct buf *out)
@@ -512,7 +630,8 @@ void acme_describe_trouble(const struct node *node, struct buf *out)
 	const struct acme_schedule *seen = &orderer->seen;
 	uint64_t time_ms = node_time_ms(node);
 
-	(void)look(orderer);
+	if (look(orderer) && leads(node)) /* the clock may have jumped */
+		job_wake(&orderer->job);
 	if (!orderer->is_active || seen->is_off || !seen->is_due)
 		return;
 	if (orderer->overdue_since_ms > 0 &&
@@ -522,8 +641,13 @@ void acme_describe_trouble(const struct node *node, struct buf *out)
 				 "(the directory's leader needs the same "
 				 "tls.acme, and must be able to write)");
 	} else if (seen->attempt.problem[0] && leads(node)) {
-		buf_printf(out, "the order of a certificate has failed (%s",
-			   seen->attempt.problem);
+		if (seen->is_stale)
+			buf_add_str(out,
+				    "the order of a certificate has failed");
+		else
+			add_missing(&node->settings->tls_acme.names,
+				    seen->covered, out);
+		buf_printf(out, " (%s", seen->attempt.problem);
 		if (!seen->is_running && seen->next_ms > time_ms) {
 			buf_add_str(out, "; next attempt in ");
 			units_format_duration(seen->next_ms - time_ms, out);

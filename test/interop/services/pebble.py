@@ -70,8 +70,9 @@ class Balancer(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         self.server.was_asked.set()
         self.server.is_open.wait()
-        status, body = get(self.server.target, self.path,
-                           host=self.headers["Host"])
+        host = self.headers["Host"]
+        status, body = ((404, b"") if host.split(":")[0] in self.server.gone
+                        else get(self.server.target, self.path, host=host))
         self.server.answers.append((self.path, status))
         self.send_response(status)
         self.send_header("Content-Length", str(len(body)))
@@ -102,7 +103,7 @@ def authority(lifetime_s, refused_nonces=20):
                                           Balancer) as front):
         front.was_asked, front.is_open = threading.Event(), threading.Event()
         front.is_open.set()
-        front.answers = []
+        front.answers, front.gone = [], set()
         own = Issued("localhost")
         chain, key = own.files(types.SimpleNamespace(folder=folder))
         Path(folder, "pebble.json").write_text(json.dumps({"pebble": {
@@ -266,6 +267,36 @@ def a_failed_validation_is_a_trouble_until_an_order_succeeds():
             assert "will order a new" in node.ctl("certificate",
                                                   "remove")["warning"]
             assert not any("current" in name for name in key_files(node))
+
+
+@test
+def a_name_that_leads_elsewhere_does_not_block_the_others():
+    gone, late = "gone.example.test", "late.example.test"
+    with authority(90 * 86400) as pebble:
+        node = murder.Node(env={"MURDER_TUNE": "acme_start_ms=0"},
+                           settings=FEW + acme_settings(pebble, gone, NAME,
+                                                        late))
+        pebble.target = perimeter.listen(node, "acme")
+        pebble.gone = {gone, late}
+        with node:
+            problem = await_trouble(node, "acme")["problem"]
+            assert problem.startswith(f"the certificate lacks {gone}, {late} (")
+            assert "404" in problem and "next attempt in" in problem, problem
+            assert show(node)["certificate"]["names"] == [NAME]
+            served(node, root_of(pebble))
+
+            pebble.gone = {gone}
+            code, result = node.try_ctl("certificate", "renew")
+            assert code == 1 and gone in str(result), result
+            assert set(show(node)["certificate"]["names"]) == {NAME, late}
+
+            pebble.gone = {late}
+            assert "stays" in node.run_ctl("certificate", "renew").stderr
+            assert issued_count(pebble) == 2
+            pebble.gone = set()
+            assert len(node.ctl("certificate", "renew")["certificate"]
+                       ["names"]) == 3
+            until(lambda: not troubles(node, "acme"), node.diagnosis)
 
 
 @test

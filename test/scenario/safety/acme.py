@@ -1,9 +1,13 @@
 #!/usr/bin/env python3
-"""When tls.acme must not order. interop/pebble has orders that succeed."""
+"""When tls.acme orders, and when it must not. interop/pebble has a real
+authority, but none with renewal information."""
 
+import base64
 import contextlib
+import datetime
 import email.utils
 import http.server
+import itertools
 import json
 import socket
 import ssl
@@ -17,9 +21,11 @@ from pathlib import Path
 import cluster
 import murder
 import perimeter
-from certificate_site import (Issued, acme_settings, await_trouble, key_files,
-                              served, troubles)
+from certificate_site import (NAME, PEM, Issued, acme_settings, await_trouble,
+                              key_files, served, troubles)
 from cloning import Copies
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
 from polling import throughout, until
 
 test = murder.Tests()
@@ -44,10 +50,109 @@ class Refusal(http.server.BaseHTTPRequestHandler):
         pass
 
 
+def decoded(text):
+    return base64.urlsafe_b64decode(text + "==")
+
+
+def in_days(days):
+    return (datetime.datetime.now(datetime.timezone.utc)
+            + datetime.timedelta(days))
+
+
+class Issuer(Refusal):
+    """Validates all names but `gone`. `faults` has the next errors of a path.
+    Its certificates have the example's identifier of RFC 9773, and then the
+    next serial numbers."""
+
+    KEY_ID = decoded("aYhba4dGQEHhs3uEe6CuLN4ByNQ")
+
+    def do_GET(self):
+        _, path, *rest = self.path.split("/")
+        sent = self.rfile.read(int(self.headers["Content-Length"] or 0))
+        payload = decoded(json.loads(sent)["payload"]) if sent else b""
+        self.payload = json.loads(payload or "{}")
+        self.base = self.server.url.removesuffix("directory")
+        self.server.seen.append((path, rest, self.payload, time.monotonic()))
+        if self.server.faults.get(path):
+            status, kind, wait = self.server.faults[path].pop(0)
+            body = {"type": "urn:ietf:params:acme:error:" + kind}
+        else:
+            status, body = 200, getattr(self, path)(*rest)
+            wait = 1 if path == "advice" else None
+        body = body if isinstance(body, bytes) else json.dumps(body).encode()
+        self.send_response(status)
+        for field in {"Retry-After": wait, "Replay-Nonce": "nonce",
+                      "Location": self.base + "state",
+                      "Content-Length": len(body)}.items():
+            if field[1]:
+                self.send_header(field[0], str(field[1]))
+        self.end_headers()
+        self.wfile.write(body)
+
+    do_POST = do_GET
+
+    def directory(self):
+        return {"newNonce": self.base + "state",
+                "newOrder": self.base + "order",
+                "newAccount": self.base + "state",
+                "renewalInfo": self.base + "advice"}
+
+    def state(self):
+        return {"status": "ready", "finalize": self.base + "issue"}
+
+    def order(self):
+        return {"authorizations": [f"{self.base}name/{one['value']}"
+                                   for one in self.payload["identifiers"]]}
+
+    def name(self, name):
+        return {"status": "invalid" if name in self.server.gone else "valid",
+                "identifier": {"value": name}}
+
+    def issue(self):
+        request = x509.load_der_x509_csr(decoded(self.payload["csr"]))
+        root, issued = self.server.root, self.server.issued
+        issued.append(
+            x509.CertificateBuilder().subject_name(x509.Name([]))
+            .issuer_name(root.subject).public_key(request.public_key())
+            .serial_number(0x87654321 + len(issued))
+            .not_valid_before(in_days(-1))
+            .not_valid_after(in_days(89))
+            .add_extension(request.extensions[0].value, True)
+            .add_extension(x509.AuthorityKeyIdentifier(self.KEY_ID, None, None),
+                           False).sign(root.key, hashes.SHA256()))
+        return {"status": "valid", "certificate": self.base + "chain"}
+
+    def chain(self):
+        return self.server.issued[-1].public_bytes(PEM) + self.server.root.pem
+
+    def advice(self, cert_id):
+        start, end = self.server.windows.get(cert_id, self.server.window)
+        return {"suggestedWindow": {"start": start.isoformat(),
+                                    "end": end.isoformat()}}
+
+
 @contextlib.contextmanager
-def busy_authority(retry_after=None):
+def issuer():
+    with busy_authority(handler=Issuer) as server:
+        server.root = Issued("root", is_ca=True)
+        server.seen, server.issued, server.gone = [], [], set()
+        server.faults, server.windows = {}, {}
+        server.window = in_days(40), in_days(42)
+        yield server
+
+
+def asked(authority, path):
+    return [one for one in list(authority.seen) if one[0] == path]
+
+
+def shown(node):
+    return node.ctl("certificate", "show")
+
+
+@contextlib.contextmanager
+def busy_authority(retry_after=None, handler=Refusal):
     with (tempfile.TemporaryDirectory() as folder,
-          http.server.HTTPServer(("127.0.0.1", 0), Refusal) as server):
+          http.server.HTTPServer(("127.0.0.1", 0), handler) as server):
         server.ca, key = Issued("localhost").files(
             types.SimpleNamespace(folder=folder))
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -105,6 +210,94 @@ def our_own_back_off_outlasts_a_restart_and_dates_count():
         assert "the order has failed" in refusal(node)
         assert "next order in 3 days" in refusal(node)
         assert authority.requests == 2
+
+
+@test
+def the_authoritys_window_decides_and_the_order_names_what_it_replaces():
+    first = "aYhba4dGQEHhs3uEe6CuLN4ByNQ.AIdlQyE"
+    tune = {"MURDER_TUNE": EAGER + ",acme_ask_ms=100,acme_rest_ms=100"}
+    with (issuer() as authority,
+          cluster.Cluster(3, FEW + acme_settings(authority),
+                          env=tune) as nodes):
+        start, end = (one.timestamp() * 1000 for one in authority.window)
+        chosen = until(lambda: shown(nodes[1])["acme"]["next_order_ms"],
+                       accept=lambda ms: start - 1000 <= ms <= end)
+        assert asked(authority, "advice")[0][1] == [first]
+        assert "replaces" not in asked(authority, "order")[0][2]
+
+        nodes.leader(0).kill()
+        node = nodes.living()[0]
+        authority.faults["advice"] = [(503, "serverInternal", None)]
+        until(lambda: not authority.faults["advice"], node.diagnosis)
+        count = len(asked(authority, "advice"))
+        until(lambda: len(asked(authority, "advice")) > count + 1)
+        assert shown(node)["acme"]["next_order_ms"] == chosen
+
+        authority.faults["order"] = [(409, "alreadyReplaced", None)]
+        authority.windows[first] = in_days(-2), in_days(-1)
+        until(lambda: asked(authority, "advice")[-1][1] != [first],
+              node.diagnosis)
+        assert [one[2].get("replaces")
+                for one in asked(authority, "order")[-2:]] == [first, None]
+        assert len(authority.issued) == 2
+
+
+@test
+def a_short_retry_after_is_waited_for_within_the_order():
+    with issuer() as authority:
+        authority.faults = {"directory": [(503, "serverInternal", 2)],
+                            "order": [(429, "rateLimited", 2)]}
+        with murder.Node(settings=FEW + acme_settings(authority),
+                         env={"MURDER_TUNE": "acme_start_ms=0"}) as node:
+            until(lambda: shown(node)["certificate"], node.diagnosis)
+            for path in authority.faults:
+                refused, repeated, *_ = asked(authority, path)
+                assert repeated[3] - refused[3] > 1.9
+
+
+@test
+def a_missing_name_is_tried_again_without_new_certificates():
+    other = "other.example.test"
+    with issuer() as authority:
+        authority.gone = {other}
+        with murder.Node(settings=FEW + acme_settings(authority, other, NAME),
+                         env={"MURDER_TUNE": EAGER}) as node:
+            until(lambda: node.run_ctl("status", "--check").stdout,
+                  accept=lambda line: f"the certificate lacks {other}" in line)
+            until(lambda: len(asked(authority, "order")) > 3, node.diagnosis)
+            assert len(authority.issued) == 1
+            assert shown(node)["certificate"]["names"] == [NAME]
+            authority.gone = set()
+            node.run_ctl("certificate", "renew")  # if it is down to daily tries
+            until(lambda: len(shown(node)["certificate"]["names"]) == 2)
+            until(lambda: not troubles(node, "acme"), node.diagnosis)
+
+
+@test
+def the_job_sleeps_through_other_changes_of_the_directory():
+    def job(node):
+        return next(one for one in node.ctl("job", "list")["jobs"]
+                    if one["name"] == "acme")
+
+    with (busy_authority("14400") as authority,
+          cluster.Cluster(3, FEW + acme_settings(authority),
+                          env={"MURDER_TUNE": EAGER}) as nodes):
+        await_trouble(nodes[0], "acme")
+        leader = nodes.leader(0)
+        for node in nodes.nodes:
+            if node is not leader:
+                until(lambda node=node: job(node),
+                      accept=lambda row: row["state"] == "asleep")
+        names = (f"user{i}" for i in itertools.count())
+
+        def keeps_its_timer():
+            before = job(leader).get("next_run_ms", 0)
+            for _ in throughout(1):
+                leader.user(next(names))
+            return before and abs(job(leader).get("next_run_ms", 0)
+                                  - before) < 200
+
+        until(keeps_its_timer, leader.diagnosis)
 
 
 @test

@@ -7,6 +7,7 @@
 
 #define CERTIFICATE_PREFIX "certificate."
 #define CERTIFICATE_SETTING "certificate.current"
-#define CERTIFICATE_SETTING_ACME "certificate.acme" /* the last attempt */
+#define CERTIFICATE_SETTING_ACME "certificate.acme"     /* the last attempt */
+#define CERTIFICATE_SETTING_ADVICE "certificate.advice" /* when to renew */
 
 #endif

@@ -29,8 +29,9 @@ struct certificate_call {
 
 	const struct settings_acme *acme; /* NULL: tls.acme is not set */
 	struct acme_schedule schedule;
-	uint64_t renewed_ms;      /* when `renew` has asked */
-	uint64_t last_attempt_ms; /* the start of the one before that */
+	uint64_t renewed_ms;       /* when `renew` has asked */
+	uint64_t last_attempt_ms;  /* the start of the one before that */
+	struct sha256 last_digest; /* of the certificate until then */
 
 	bool awaits_switch;
 	bool changed;
@@ -231,6 +232,10 @@ static void reply(struct admin_call *call)
 				"not all nodes are known to have switched");
 		field_set(result, "problem_count", op->behind + op->silent);
 	}
+	if (op->renewed_ms && op->schedule.is_partial)
+		admin_shortfall(call, "incomplete", 1,
+				"the new certificate lacks a name: %s",
+				op->schedule.attempt.problem);
 	admin_ok(call, result);
 }
 
@@ -421,6 +426,7 @@ static struct flow_next request_order(struct flow *flow)
 	}
 	op->renewed_ms = admin_now_ms(flow->owner);
 	op->last_attempt_ms = schedule->attempt.started_ms;
+	op->last_digest = schedule->record.digest;
 	acme_attempt_request(&schedule->attempt, now_ms);
 	return acme_attempt_propose(flow, &schedule->attempt, WAIT);
 }
@@ -441,7 +447,10 @@ static struct flow_next watch_order(struct flow *flow)
 	bool has_begun = attempt->started_ms != op->last_attempt_ms;
 
 	if (!err && has_begun && !attempt->is_unfinished) {
-		op->changed = attempt->failures == 0;
+		op->changed = attempt->failures == 0 ||
+			      (op->schedule.is_partial &&
+			       !sha256_eq(&op->last_digest,
+					  &op->schedule.record.digest));
 		return op->changed ? flow_end(flow, ERR_NONE)
 				   : admin_refuse(flow, ERR_CANNOT,
 						  "the order has failed: %s",

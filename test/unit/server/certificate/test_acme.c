@@ -40,7 +40,8 @@ static void expect_failure(const char *text)
 static void open_account(void)
 {
 	io_tls_key_make(&key);
-	acme_order_init(&order, &settings, buf_slice(&key), buf_slice(&key));
+	acme_order_init(&order, &settings, buf_slice(&key), buf_slice(&key),
+			"");
 	reply(CA, 200,
 	      "{\"newNonce\":\"" CA "nonce\",\"newAccount\":\"" CA "account\","
 	      "\"newOrder\":\"" CA "order\"}");

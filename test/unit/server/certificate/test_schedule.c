@@ -28,7 +28,7 @@ static struct acme_schedule issued(uint64_t starts_ms)
 	};
 
 	acme_schedule_begin(&schedule, "n1", NOW_MS);
-	acme_attempt_succeed(&schedule.attempt, NOW_MS, &schedule.record);
+	acme_attempt_succeed(&schedule.attempt, NOW_MS, &schedule.record, "");
 	return schedule;
 }
 
@@ -112,4 +112,78 @@ Test(acme_schedule, certificates_that_are_issued_and_lost_are_rationed)
 	cr_assert_eq(now_ms, NOW_MS + DAY_MS * 3 / 2);
 	acme_attempt_request(&schedule.attempt, NOW_MS + DAY_MS);
 	cr_assert_eq(next_ms(&schedule, NOW_MS + DAY_MS), NOW_MS + DAY_MS);
+}
+
+static char directory[] = "https://ca.test/", a[] = "a.test", b[] = "b.test";
+static char *names[] = { a, b };
+static const struct settings_acme both = { .directory = directory,
+					   .names = { names, 2 } };
+
+static enum acme_omission omit(struct acme_schedule *schedule,
+			       acme_names invalid, uint64_t day)
+{
+	acme_schedule_plan(schedule, NOW_MS + day * DAY_MS, false);
+	return acme_schedule_omit(schedule, &both, invalid,
+				  NOW_MS + day * DAY_MS);
+}
+
+Test(acme_schedule, a_name_is_dropped_after_three_days_or_near_the_expiry)
+{
+	struct acme_schedule schedule = issued(NOW_MS);
+
+	schedule.covered = 3;
+	cr_assert_eq(omit(&schedule, 1, 60), ACME_OMIT_LATER);
+	cr_assert_eq(omit(&schedule, 2, 63), ACME_OMIT_LATER);
+	cr_assert_eq(omit(&schedule, 2, 65), ACME_OMIT_LATER);
+	cr_assert_eq(omit(&schedule, 2, 66), ACME_OMIT);
+	cr_assert_eq(omit(&schedule, 3, 87), ACME_OMIT_USELESS);
+	cr_assert_eq(omit(&schedule, 1, 88), ACME_OMIT);
+}
+
+Test(acme_schedule, a_missing_name_is_tried_daily_and_costs_no_certificate)
+{
+	struct acme_schedule schedule = issued(NOW_MS);
+	uint64_t now_ms = NOW_MS;
+
+	schedule.covered = 1;
+	schedule.is_partial = true;
+	for (int i = 0; i < 8; i++) {
+		now_ms = next_ms(&schedule, now_ms);
+		cr_assert_lt(now_ms, NOW_MS + DAY_MS);
+		acme_schedule_begin(&schedule, "n1", now_ms);
+		cr_assert_eq(omit(&schedule, 2, 0), ACME_OMIT_USELESS);
+		acme_attempt_fail(&schedule.attempt, now_ms, "no", 0);
+	}
+	cr_assert_eq(next_ms(&schedule, now_ms), now_ms + DAY_MS);
+	cr_assert_eq(omit(&schedule, 2, 60), ACME_OMIT);
+}
+
+Test(acme_schedule, advice_moves_the_renewal_and_outlasts_failures)
+{
+	struct acme_schedule schedule = issued(NOW_MS);
+	struct acme_advice *advice = &schedule.advice;
+	struct acme_order inquiry = { .outcome = ACME_ADVISED,
+				      .window_start_ms = NOW_MS + 10 * DAY_MS,
+				      .window_end_ms = NOW_MS + 12 * DAY_MS,
+				      .retry_after_ms = 1000 };
+
+	acme_advice_end(advice, &inquiry, NOW_MS, 3 * DAY_MS);
+	cr_assert_eq(advice->ask_ms, NOW_MS + MINUTE_MS);
+	inquiry.retry_after_ms = 9 * DAY_MS;
+	acme_advice_end(advice, &inquiry, NOW_MS, 0);
+	cr_assert_eq(advice->ask_ms, NOW_MS + DAY_MS);
+	for (unsigned i = 0; i < 3; i++) {
+		acme_advice_begin(advice, NOW_MS);
+		acme_advice_end(advice,
+				&(struct acme_order){ .outcome = ACME_FAILED,
+						      .may_pass = true },
+				NOW_MS, 0);
+		cr_assert_eq(advice->ask_ms, NOW_MS + (MINUTE_MS << i));
+	}
+	acme_advice_end(advice, &(struct acme_order){ .outcome = ACME_FAILED },
+			NOW_MS, 0);
+	cr_assert_eq(advice->ask_ms, NOW_MS + DAY_MS / 4);
+	cr_assert_eq(next_ms(&schedule, NOW_MS), NOW_MS + 11 * DAY_MS);
+	advice->renew_ms = NOW_MS + 100 * DAY_MS;
+	cr_assert_eq(next_ms(&schedule, NOW_MS), NOW_MS + 135 * DAY_MS / 2);
 }
