@@ -32,7 +32,7 @@ done
 cp -r /etc/php/8.2/cli/conf.d /etc/php/8.2/fpm/
 cp /usr/lib/php/8.2/php.ini-production /etc/php/8.2/fpm/php.ini
 mkdir -p /usr/share/murder-site /etc/murder-site
-cp -r "$1" /usr/share/murder-site/webmail
+cp -rT "$1" /usr/share/murder-site/webmail
 cp "$0/roundcube.php" /etc/murder-site/
 /usr/share/murder-site/webmail/install
 mount --bind "$0/volume" /var/lib/roundcube-site
@@ -87,6 +87,15 @@ default_domain = "example.org"; account.page = true;
 proxy.id_networks = [ "127.0.0.1" ];
 smtp = { tls = "none"; relay = "127.0.0.1:%d"; };
 """
+
+
+def missing() -> str | None:
+    """Why the site cannot run here, or None."""
+    try:
+        peers.unpacked("webmail")
+    except (OSError, subprocess.CalledProcessError):
+        return "apt-get cannot download Roundcube and Debian 12's PHP"
+    return postfix_server.missing()
 
 
 class Webmail:

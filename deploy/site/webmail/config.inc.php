@@ -66,7 +66,8 @@ $config['murder_preferences'] = explode(' ', preg_replace('/\s+/', ' ',
     date_format date_long date_short default_charset default_font
     default_font_size default_list_mode delete_junk display_next draft_autosave
     drafts_mbox dsn_default flag_for_deletion force_7bit forward_attachment
-    htmleditor inline_images junk_mbox language layout list_cols logout_expunge
+    htmleditor inline_images junk_mbox language layout list_cols
+    lock_special_folders logout_expunge
     logout_purge mail_pagesize mail_read_time mailvelope_main_keyring mdn_default
     mdn_requests message_extwin message_show_email message_sort_col
     message_sort_order message_threading mime_param_folding namespace_fixed

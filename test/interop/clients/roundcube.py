@@ -264,6 +264,35 @@ def contacts_are_those_of_carddav():
 
 
 @test
+def a_long_address_book_and_a_sender():
+    new_user("lena", one)
+    with tempfile.NamedTemporaryFile(suffix=".vcf") as file:
+        for number in range(450):
+            file.write(dav_client.card(number, "Person %03d" % number))
+        file.flush()
+        one.node.ctl("import", "--user", "lena", file.name)
+    deliver("lena", "Hi")
+    steps.read(page, one.url, "Hi")
+    page.run("rcmail.command('add-contact', 'john@example.org')")
+    steps.expect(steps.report(page))
+    steps.contacts(page, one.url)
+    page.await_text(".pagenav-text", "of 451")
+
+
+@test
+def nothing_seems_saved_while_murder_is_away():
+    new_user("dora", one)
+    steps.set_signature(page, one.url, "Dora")
+    socket = one.folder / "run/site/webmail-imap/imap"
+    away = socket.rename(socket.with_name("away"))
+    try:
+        steps.expect(steps.try_set_signature(page, one.url, "Lost"), "error")
+    finally:
+        away.rename(socket)
+    assert steps.signature(page, one.url) == "Dora"
+
+
+@test
 def the_next_user_of_a_name_inherits_nothing():
     new_user("nina", one, two)
     steps.set_signature(page, one.url, "The first Nina")
@@ -337,7 +366,7 @@ def all_processes_end_together():
     assert steps.signature(page, two.url) == "Otto"
 
 
-if reason := postfix_server.missing():
+if reason := webmail_site.missing():
     print("ok all # SKIP " + reason)
     sys.exit()
 with webmail_site.site() as (one, two, postfix), browser.Browser() as page:

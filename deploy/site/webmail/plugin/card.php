@@ -82,7 +82,12 @@ class murder_card
         $record += ['photo' => $this->single('photo')];
         foreach (array_keys(self::SINGLE) as $field) {
             $value = (string) current((array) ($record[$field] ?? ''));
-            if ($field === 'photo' ? $value !== $this->single($field) : !self::same($value, $this->single($field))) {
+            $is_same = match ($field) {
+                'photo' => $value === $this->single($field),
+                'notes' => trim(str_replace("\r", '', $value)) === trim($this->single($field)),
+                default => self::same($value, $this->single($field)),
+            };
+            if (!$is_same) {
                 $this->set_single($field, $value);
             }
         }
@@ -98,10 +103,10 @@ class murder_card
         }
     }
 
-    /** A browser changes white space, and drops the line breaks of a one-line field. */
+    /** A browser drops the line breaks of a one-line field. */
     private static function same($a, $b): bool
     {
-        $plain = fn ($value) => preg_replace('/[ \t]+/', ' ', str_replace(["\r", "\n"], '', trim($value)));
+        $plain = fn ($value) => str_replace(["\r", "\n"], '', trim($value));
         if (is_array($a)) {
             return !array_filter(self::ADDRESS, fn ($part) => !self::same($a[$part] ?? '', $b[$part] ?? ''));
         }

@@ -7,6 +7,7 @@
 class murder_contacts extends rcube_contacts
 {
     private const CARDDAV = 'urn:ietf:params:xml:ns:carddav';
+    private const CARDS_PER_REPORT = 200;
     private const UNREADABLE = 'Your contacts cannot be read now, so some may be missing or old.';
 
     public $groups = false;
@@ -152,17 +153,21 @@ class murder_contacts extends rcube_contacts
         return false;
     }
 
-    /** RFC 6578. Murder sends a long list of changes in parts. */
+    /** RFC 6578. */
     private function sync(): bool
     {
         $this->cache = $this->result = null;
         if (!($book = $this->book())) {
             return false;
         }
+        $known = null;
         do {
-            $known = $this->db->fetch_array($this->db->query(
+            $token = $this->db->fetch_array($this->db->query(
                 'SELECT sync_token FROM users WHERE user_id = ?', $this->user_id))[0] ?? '';
-            $token = $known;
+            if ($token === $known) { // the table takes no change
+                return false;
+            }
+            $known = $token;
             $answer = $this->changes($book, $token, $status);
             if ($status === 404) { // the user has deleted the book
                 $this->request('MKCOL', $book, [], '<mkcol xmlns="DAV:"><set><prop><resourcetype><collection/>'
@@ -181,7 +186,8 @@ class murder_contacts extends rcube_contacts
     private function changes(string $book, string $token, &$status): ?DOMXPath
     {
         return $this->query('REPORT', $book, '<sync-collection xmlns="DAV:"><sync-token>'
-            . htmlspecialchars($token, ENT_XML1) . '</sync-token><sync-level>1</sync-level><prop><getetag/>'
+            . htmlspecialchars($token, ENT_XML1) . '</sync-token><sync-level>1</sync-level>'
+            . '<limit><nresults>' . self::CARDS_PER_REPORT . '</nresults></limit><prop><getetag/>'
             . '<address-data xmlns="' . self::CARDDAV . '"/></prop></sync-collection>', $status);
     }
 
@@ -207,7 +213,7 @@ class murder_contacts extends rcube_contacts
             }
         }
         $this->db->endTransaction();
-        return $is_complete || !(new rcube_user($this->user_id))->ID;
+        return $is_complete;
     }
 
     /** A deleted card, which has no text, keeps its row, so that no other gets its id. */
