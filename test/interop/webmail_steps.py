@@ -83,7 +83,8 @@ def read(page: Browser, url: str, subject: str, folder: str = "INBOX") -> str:
     """The text of the message."""
     select(page, url, subject, folder)
     uid = page.run("return rcmail.get_single_uid()")
-    visit(page, url, f"_task=mail&_action=show&_mbox={quote(folder)}&_uid={uid}")
+    visit(page, url,
+          f"_task=mail&_action=show&_mbox={quote(folder)}&_uid={uid}")
     return str(page.await_text("#messagebody"))
 
 
