@@ -7,6 +7,7 @@ from pathlib import Path
 import cluster
 import dav_client
 import murder
+import sieve_site
 import source_site
 from api_client import Api, log_in, new_token, with_api
 from crash_pair import CRASH_STATUS
@@ -400,6 +401,68 @@ def an_older_backup_restores_to_the_new_names():
         node.verify()
 
 
+def all_folders(node):
+    return sorted(one["name"]
+                  for one in node.ctl("mailbox", "list")["mailboxes"])
+
+
+@test
+def a_merge_follows_renamed_folders_and_lists():
+    """In the snapshot's own cluster, and in one that was restored from it."""
+    def rename_and_merge(node):
+        node.ctl("mailbox", "rename", OLD + "!news", OLD + "!press")
+        node.ctl("mailbox", "rename", "--user", ann, "Work", "Job")
+        before = all_folders(node)
+        assert node.ctl("restore", backup, "--merge")["mailboxes"] == 0
+        assert all_folders(node) == before
+        node.ctl("domain", "rename", OLD, NEW)
+        before, aliases = all_folders(node), node.ctl("alias", "list")
+        node.ctl("mailbox", "delete", NEW + "!press.sub")
+        node.ctl("mailbox", "delete", "--user", "ann@" + NEW, "Job/Sub")
+        for missing in 2, 0:
+            done = node.ctl("restore", backup, "--merge", "--with-credentials")
+            assert done["mailboxes"] == missing, done
+            assert all_folders(node) == before
+            assert node.ctl("alias", "list") == aliases
+        assert session(node, "bob", NEW).count("Shared Folders/press") == 1
+        node.verify()
+
+    ann = "ann@" + OLD
+    with new_node() as node, new_node() as successor:
+        fill(node)
+        backup = os.path.join(node.folder, "backup")
+        node.ctl("mailbox", "create", OLD + "!news.sub")
+        node.ctl("alias", "add", "board@" + OLD, ann, "far@example.net",
+                 "group:staff@" + OLD, "--list", "--from", "@" + OLD)
+        for name in "Work", "Work/Sub":
+            node.ctl("mailbox", "create", "--user", ann, name)
+        node.ctl("backup", backup)
+        successor.ctl("restore", backup)
+        rename_and_merge(node)
+        rename_and_merge(successor)
+
+
+@test
+def a_restore_follows_no_folder_to_the_trash_or_to_another_user():
+    ann = "ann@" + OLD
+    with new_node() as node:
+        fill(node)
+        backup = os.path.join(node.folder, "backup")
+        with Imap(node.imap_port, ann) as imap:
+            imap.command("CREATE Trash")
+            for number, name in enumerate("ABC"):
+                imap.ok("CREATE " + name)
+                imap.append(name, murder.message(number))
+            node.ctl("backup", backup)
+            imap.ok("RENAME A Trash/A")
+            imap.ok("RENAME C D")
+        node.ctl("mailbox", "rename", OLD + "!user.ann.B", OLD + "!user.bob.B")
+        assert node.ctl("restore", backup, "--user", ann)["messages"] == 2
+        assert {"A", "B", "C"} & set(Session(node, ann).names()) == {"A", "B"}
+        node.ctl("restore", backup, "--user", ann, "--mailbox", "C")
+        assert Session(node, ann).count("C") == 1
+
+
 @test
 def a_merge_leaves_out_the_quota_of_the_old_name():
     with new_node() as node:
@@ -435,6 +498,51 @@ def the_history_is_found_under_all_names_of_the_domain():
         node.ctl("user", "remove", "ann@" + NEW)
         for domain in domains:
             assert deliveries("--user", "ann@" + domain) == 3, domain
+
+
+@test
+def holds_locks_lists_grants_and_rules_outlast_a_rename_that_crashes():
+    def senders(domain):
+        return [str(node.ctl("user", "show", user)["senders"])
+                for user in ("ann@" + domain, EVE)]
+
+    ann, bob, tom = (f"{local}@{OLD}" for local in ("ann", "bob", "tom"))
+    with sieve_site.with_managesieve(dav_client.listening(new_node())) as node:
+        fill(node)
+        for words in (("user", "hold", ann), ("send-as", "add", ann, bob),
+                      ("send-as", "add", EVE, "group:staff@" + OLD),
+                      ("alias", "add", "board@" + OLD, tom, "--list", "--from",
+                       bob)):
+            node.ctl(*words)
+        sieve_site.put(node, ann, 'if envelope :is "to" "ann@%s" '
+                       '{ fileinto :create "Ruled"; }' % OLD)
+        dav = dav_client.Client(node, ann)
+        dav.put(dav.calendar + "a.ics", dav_client.event("a")).expect(201)
+        dav.share(dav.calendar, **{bob: "read"}).expect(200)
+        node.ctl("user", "lock", tom)
+        grants = senders(OLD)
+        assert bob in grants[0] and "staff@" + OLD in grants[1], grants
+        node.stop()
+        node.try_start({"MURDER_CRASH_AT": "domain_rename_batch:1"}, init=False)
+        node.run_ctl("domain", "rename", OLD, NEW)
+        assert exit_status(node.process) == CRASH_STATUS
+        node.start(init=False)
+        until(lambda: is_renamed(node))
+
+        assert senders(NEW) == [text.replace(OLD, NEW) for text in grants]
+        refused(node, "is on hold", "user", "remove", "ann@" + NEW, "--yes")
+        for n, domain in enumerate((OLD, NEW)):
+            assert Client(node).login("tom@" + domain,
+                                      PASSWORD % tom).startswith("NO")
+            for local, is_poster in ("bob", True), ("ann", False):
+                [reply] = sieve_site.send(node, murder.message(n), "board@" +
+                                          domain, sender=f"{local}@{domain}")
+                assert (reply == "250") == is_poster, (local, domain, reply)
+        assert node.ctl("user", "show", "tom@" + NEW)["messages"] == 2
+        assert deliver(node, ann) == 250
+        assert session(node, "ann", NEW).count("Ruled") == 1
+        dav_client.Client(node, bob).get(dav.calendar + "a.ics").expect(200)
+        node.verify()
 
 
 @test

@@ -274,6 +274,10 @@ static enum err restore_trees(struct restore *restore,
 		err = restore_follow_user(restore, tree,
 					  !mail && !choice_is_partial(choice));
 		restore->lacks_records |= !tree;
+		/* Whoever names a folder gets it under that name. */
+		if (!err && mail && !restore->whole && !restore->to &&
+		    !choice->mailbox)
+			err = restore_follow_folders(restore, tree);
 		if (!err && mail)
 			err = restore_tree(restore, choice, tree);
 		else if (!err && json_object_get(tree, "user"))

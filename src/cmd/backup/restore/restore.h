@@ -249,6 +249,9 @@ void restore_rename_tree(json_t *tree, const json_t *person);
 must_use enum err restore_follow_shared(struct restore *restore, json_t *tree,
 					bool tells);
 
+/* Gives today's names to renamed folders, and to those deleted below them. */
+must_use enum err restore_follow_folders(struct restore *restore, json_t *tree);
+
 struct restore_entry {
 	struct slice identifier;
 	struct slice rights;

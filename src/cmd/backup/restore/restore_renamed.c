@@ -1,7 +1,7 @@
 /*
  * Follows users who were renamed after the snapshot. Restoring the old name
  * would revive a second account with the old password, or give the mail to
- * whoever has that name now.
+ * whoever has that name now. It follows folders too, which would be doubled.
  */
 #include "cmd/backup/restore/restore.h"
 
@@ -26,6 +26,9 @@ static void rename_mailbox(const struct renaming *renaming, json_t *record)
 
 	if (!restore_is_in_tree(name, renaming->old_inbox))
 		return;
+	if (json_object_get(record, "mail"))
+		json_object_set(record, "first_name",
+				json_object_get(record, "name"));
 	buf_add_slice(&text, renaming->new_inbox);
 	buf_add_slice(&text, slice_from(name, len));
 	field_set_text(record, "name", buf_slice(&text));
@@ -80,6 +83,72 @@ enum err restore_follow_shared(struct restore *restore, json_t *tree,
 			rename_mailbox(&renaming, record);
 	}
 	json_decref(now);
+	return err;
+}
+
+/* Appends `name` as it would be below the present name of its superior. */
+static void add_inherited_name(const json_t *names, const char *name,
+			       struct buf *out)
+{
+	size_t len = strchr(name, '/') ? 0 : strlen(name);
+	const json_t *above = NULL;
+
+	while (!above && len > 0)
+		if (name[--len] == '.')
+			above = json_object_getn(names, name, len);
+	buf_printf(out, "%s%s", above ? json_string_value(above) : "",
+		   name + len);
+}
+
+/* `names` has today's name of each earlier folder, by the tree's. */
+static enum err follow_folder(struct restore *restore, json_t *record,
+			      json_t *names)
+{
+	const char *name = field_string(record, "name");
+	json_t *folder = FIELDS("name", name, "first_name",
+				field_string(record, "first_name"), "cluster",
+				field_string(restore->root, "cluster"), "id",
+				field_number(record, "id"), "uidvalidity",
+				field_number(record, "uidvalidity"));
+	struct buf inherited = { 0 };
+	const char *today;
+	json_t *now;
+	enum err err = request(restore->ctl, "restore.look",
+			       FIELDS("name", name, "folder", folder), &now);
+
+	add_inherited_name(names, name, &inherited);
+	today = *field_string(now, "renamed") ? field_string(now, "renamed")
+					      : buf_cstr(&inherited);
+	if (strcmp(today, name) != 0 &&
+	    strcmp(today, buf_cstr(&inherited)) != 0) {
+		ctl_end_progress(restore->ctl);
+		(void)tell("%s has been renamed; restoring to %s", name, today);
+	}
+	field_set(names, name, today);
+	json_object_set(record, "name", json_object_get(names, name));
+	buf_fini(&inherited);
+	json_decref(now);
+	return err;
+}
+
+/* A superior comes before its subfolders. */
+enum err restore_follow_folders(struct restore *restore, json_t *tree)
+{
+	json_t *names = json_object();
+	enum err err = ERR_NONE;
+	json_t *record;
+
+	FIELD_EACH (json_object_get(tree, "mailboxes"), record)
+		if (!err && !json_object_get(record, "held"))
+			err = follow_folder(restore, record, names);
+	FIELD_EACH (json_object_get(tree, "records"), record) {
+		json_t *name =
+			json_object_get(names, field_string(record, "name"));
+
+		if (name && field_is(record, "kind", "subscription"))
+			json_object_set(record, "name", name);
+	}
+	json_decref(names);
 	return err;
 }
 

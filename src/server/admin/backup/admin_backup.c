@@ -309,6 +309,58 @@ static void add_renamed(struct admin_call *call, json_t *result)
 			       mailbox_in_domain(root, domain, &call->arena));
 }
 
+/* By its id here, or else by the UIDVALIDITY with which it was restored. */
+static bool find_folder(struct admin_call *call, const json_t *folder,
+			struct directory_mailbox *now_r)
+{
+	static const char *const keys[] = { "first_name", "name" };
+	uint32_t value = (uint32_t)field_number(folder, "uidvalidity");
+	struct store_txn *txn = call->txn;
+	uint64_t id = 0;
+
+	if (record_source_of(call->node, txn, folder).is_own &&
+	    directory_mailbox_find_id(txn, field_number(folder, "id"), now_r) &&
+	    now_r->uidvalidity == value)
+		return true;
+	for (size_t i = 0; value != 0 && id == 0 && i < ARRAY_LEN(keys); i++)
+		id = directory_uidvalidity_holder(
+			txn, slice_str(field_string(folder, keys[i])), value);
+	return id != 0 && directory_mailbox_find_id(txn, id, now_r);
+}
+
+static bool is_in_trash(struct store_txn *txn, struct slice name)
+{
+	struct directory_mailbox above;
+
+	for (size_t at = names_root(name).len + 1; at < name.len; at++)
+		if (name.data[at] == '.' &&
+		    directory_mailbox_find(txn, slice_first(name, at),
+					   &above) &&
+		    directory_is_trash(above.name, above.special_use))
+			return true;
+	return false;
+}
+
+/*
+ * Where a snapshot's "folder" is today. Mail must not go to another owner, nor
+ * into the trash, where clients put a folder to delete it. INBOX stays INBOX.
+ */
+static void add_present_name(struct admin_call *call, json_t *result)
+{
+	const json_t *folder = json_object_get(call->args, "folder");
+	struct slice name = slice_str(field_string(folder, "name"));
+	struct directory_mailbox now;
+
+	if (!find_folder(call, folder, &now) || !directory_is_live(&now))
+		return;
+	if (names_is_personal(name) ? !names_is_root(name) &&
+					      slice_eq(names_root(name),
+						       names_root(now.name)) &&
+					      !is_in_trash(call->txn, now.name)
+				    : !names_is_personal(now.name))
+		field_set_text(result, "renamed", now.name);
+}
+
 void admin_restore_look(struct admin_call *call)
 {
 	json_t *result;
@@ -318,5 +370,7 @@ void admin_restore_look(struct admin_call *call)
 		add_members(result, call->txn, call->args);
 	if (field_flag(call->args, "shared"))
 		add_renamed(call, result);
+	if (json_object_get(call->args, "folder"))
+		add_present_name(call, result);
 	admin_ok(call, result);
 }

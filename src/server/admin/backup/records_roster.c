@@ -131,7 +131,12 @@ enum err record_plan_alias_link(struct record_step *step)
 
 	if (field_flag(step->record, "kept"))
 		entry.sources |= ROSTER_BY_SYNC;
+	undo_membership_follow(step->txn, &entry, step->source.since,
+			       step->arena);
+	/* A domain that was renamed back would lead to itself. */
 	if ((step->source.is_own && !step->overwrite) ||
+	    (entry.name.len > 0 && entry.name.data[0] == '@' &&
+	     slice_eq(entry.name, alias_link_target(entry.user))) ||
 	    roster_sources(step->txn, ROSTER_ALIAS, entry.name, entry.user))
 		return ERR_END;
 	return plan_entry(step, &entry, to);
@@ -164,10 +169,8 @@ static bool is_missing(const struct record_step *step,
  */
 static enum err plan_links(struct record_step *step, enum roster_kind kind)
 {
-	struct roster_entry entry = { kind, record_text(step, "name"),
-				      SLICE_NONE, ROSTER_BY_HAND };
-	struct directory_roster_edit edit = { kind, entry.name, true,
-					      SLICE_NONE };
+	struct roster_entry entry = { .kind = kind, .sources = ROSTER_BY_HAND };
+	struct directory_roster_edit edit = { .kind = kind, .add = true };
 	struct buf missing = { 0 };
 	const json_t *link;
 	enum err err;
@@ -175,10 +178,14 @@ static enum err plan_links(struct record_step *step, enum roster_kind kind)
 	if ((step->source.is_own && !step->overwrite) || !has_lists(step))
 		return ERR_END;
 	FIELD_EACH (json_object_get(step->record, "links"), link) {
+		entry.name = record_text(step, "name");
 		entry.user = field_to_text(link, step->arena);
+		undo_membership_follow(step->txn, &entry, step->source.since,
+				       step->arena);
 		if (is_missing(step, &entry))
 			people_list_add(&missing, entry.user);
 	}
+	edit.name = entry.name;
 	edit.users = arena_take(step->arena, &missing);
 	if (edit.users.len == 0)
 		return ERR_END;
