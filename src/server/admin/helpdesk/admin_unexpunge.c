@@ -6,64 +6,23 @@
  * mailbox that fails is reported, and the others are still done.
  */
 #include <inttypes.h>
-#include <stdlib.h>
 
-#include "base/compare.h"
-#include "base/text/units.h"
 #include "cluster/access/domains.h"
-#include "cluster/mailgroup/mailgroup_kept.h"
 #include "node/core/cluster_clock.h"
 #include "server/admin/accounts/admin_hold.h"
 #include "server/admin/admin_list.h"
 #include "server/admin/admin_preview.h"
 #include "server/admin/admin_wipe.h"
-#include "server/admin/deleted/admin_query.h"
-#include "server/admin/helpdesk/kept_boxes.h"
 #include "server/admin/helpdesk/lane.h"
+#include "server/admin/helpdesk/unexpunge.h"
 
 #define UNEXPUNGE_RANGES_MAX 1000 /* of --id */
 #define FAILURES_LISTED_MAX 100
 #define PULL_ID_LEN 16
-#define ALL_CAUSES ((1u << MAILGROUP_CAUSES) - 1)
-
-enum unexpunge_action {
-	UNEXPUNGE_RESTORE,
-	UNEXPUNGE_LIST,
-	UNEXPUNGE_PURGE,
-	UNEXPUNGE_PULLS,
-};
 
 /* What the list of pulls shows of the first message of each. */
 static const char *const pull_keys[] = {
 	"pull", "expunged_ms", "deleted_via", "deleted_by", "subject", "from",
-};
-
-struct job {
-	enum unexpunge_action action;
-	uint64_t since_ms;
-	uint64_t until_ms;
-	unsigned causes;   /* a bit for each enum mailgroup_cause */
-	struct uidset ids; /* empty: all */
-
-	struct kept_search search;
-	struct kept_boxes boxes;
-	struct admin_mail mail;
-	struct id_set
-		unavailable; /* groups that have failed since the search */
-
-	size_t at;    /* the box in hand */
-	uint32_t uid; /* the last one seen there */
-	struct uidset batch;
-	uint64_t stranded;     /* its messages, if it is deleted or on hold */
-	bool without_keywords; /* the mailbox has no room for them */
-	bool lost_keywords;
-	uint64_t messages;                   /* done, in all boxes */
-	uint64_t by_cause[MAILGROUP_CAUSES]; /* chosen */
-	uint64_t newest_ms;                  /* of their expunges */
-	json_t *listed;
-	json_t *pulls; /* by id */
-	json_t *failures;
-	uint64_t incomplete;
 };
 
 enum {
@@ -80,7 +39,7 @@ enum {
 
 static void job_fini(struct admin_call *call)
 {
-	struct job *job = call->state;
+	struct unexpunge *job = call->state;
 
 	uidset_fini(&job->ids);
 	uidset_fini(&job->batch);
@@ -91,23 +50,13 @@ static void job_fini(struct admin_call *call)
 	admin_mail_fini(&job->mail);
 }
 
-static bool is_for_all(const struct job *job)
-{
-	return job->boxes.found != NULL;
-}
-
-static size_t box_count(const struct job *job)
-{
-	return kept_boxes_count(&job->boxes);
-}
-
-static struct kept_box *box_in_hand(const struct job *job)
+static struct kept_box *box_in_hand(const struct unexpunge *job)
 {
 	return kept_boxes_at(&job->boxes, job->at);
 }
 
 /* Takes over `item` and `why`. */
-static void add_failure(struct job *job, json_t *item, json_t *why)
+static void add_failure(struct unexpunge *job, json_t *item, json_t *why)
 {
 	field_set(item, "error", why);
 	if (job->incomplete++ < FAILURES_LISTED_MAX)
@@ -119,7 +68,7 @@ static void add_failure(struct job *job, json_t *item, json_t *why)
 
 static struct flow_next search(struct flow *flow)
 {
-	struct job *job = admin_state(flow);
+	struct unexpunge *job = admin_state(flow);
 
 	return is_for_all(job) ? kept_search_run(flow, &job->search, FIND)
 			       : flow_go(flow, FIND);
@@ -127,7 +76,7 @@ static struct flow_next search(struct flow *flow)
 
 static enum err read_boxes(struct flow *flow, struct store_txn *txn)
 {
-	struct job *job = admin_state(flow);
+	struct unexpunge *job = admin_state(flow);
 
 	kept_boxes_read(&job->boxes, txn);
 	return ERR_NONE;
@@ -135,7 +84,7 @@ static enum err read_boxes(struct flow *flow, struct store_txn *txn)
 
 static struct flow_next find(struct flow *flow)
 {
-	struct job *job = admin_state(flow);
+	struct unexpunge *job = admin_state(flow);
 	json_t *groups = job->search.unavailable;
 
 	for (size_t i = 0; i < json_array_size(groups); i++) {
@@ -156,7 +105,7 @@ static struct flow_next find(struct flow *flow)
 static struct flow_next check(struct flow *flow)
 {
 	struct slice name = admin_name(flow->owner);
-	struct job *job = admin_state(flow);
+	struct unexpunge *job = admin_state(flow);
 
 	if (box_count(job) > 0 && job->action == UNEXPUNGE_PURGE &&
 	    !admin_is_preview(flow->owner))
@@ -179,7 +128,7 @@ static struct flow_next check(struct flow *flow)
 
 static struct flow_next next_box(struct flow *flow)
 {
-	struct job *job = admin_state(flow);
+	struct unexpunge *job = admin_state(flow);
 
 	job->uid = 0;
 	job->stranded = 0;
@@ -194,7 +143,7 @@ static struct flow_next next_box(struct flow *flow)
 
 static struct flow_next give_up(struct flow *flow, enum err err)
 {
-	struct job *job = admin_state(flow);
+	struct unexpunge *job = admin_state(flow);
 	const struct kept_box *box = box_in_hand(job);
 	const char *why = err_text(err);
 
@@ -215,7 +164,7 @@ static struct flow_next give_up(struct flow *flow, enum err err)
 
 static struct flow_next read_page(struct flow *flow)
 {
-	struct job *job = admin_state(flow);
+	struct unexpunge *job = admin_state(flow);
 	const struct kept_box *box = box_in_hand(job);
 	bool envelopes = job->listed ? job->messages < UNEXPUNGE_LIST_MAX
 				     : admin_filled(flow->owner, "search");
@@ -254,7 +203,7 @@ static unsigned cause_of(const json_t *message)
 	return cause_named(field_slice(json_object_get(message, "cause")));
 }
 
-static bool is_selected(const struct job *job, const json_t *message)
+static bool is_selected(const struct unexpunge *job, const json_t *message)
 {
 	return (job->causes & 1u << cause_of(message)) &&
 	       field_number(message, "expunged_ms") <= job->until_ms &&
@@ -299,7 +248,7 @@ static bool is_for_caller(const struct admin_call *call, const json_t *message)
 /* With the argument "limit", the newest are listed, and they come first. */
 static void list_message(const struct admin_call *call, json_t *item)
 {
-	const struct job *job = call->state;
+	const struct unexpunge *job = call->state;
 	size_t limit = admin_list_limit(call);
 	size_t at = 0;
 
@@ -317,7 +266,7 @@ static void list_message(const struct admin_call *call, json_t *item)
 /* A folder's messages come together, so each pull counts it once. */
 static void add_to_pull(const struct admin_call *call, const json_t *message)
 {
-	const struct job *job = call->state;
+	const struct unexpunge *job = call->state;
 	const char *id = field_string(message, "pull");
 	json_t *pull = json_object_get(job->pulls, id);
 
@@ -337,7 +286,7 @@ static void add_to_pull(const struct admin_call *call, const json_t *message)
 
 static void take_message(struct admin_call *call, json_t *message)
 {
-	struct job *job = call->state;
+	struct unexpunge *job = call->state;
 	struct kept_box *box = box_in_hand(job);
 	uint32_t uid = uid_in(message, "id");
 	json_t *item;
@@ -371,7 +320,7 @@ static void take_message(struct admin_call *call, json_t *message)
 /* A kept message has the name that its deleter's domain had then. */
 static enum err follow_domains(struct flow *flow, struct store_txn *txn)
 {
-	const struct job *job = admin_state(flow);
+	const struct unexpunge *job = admin_state(flow);
 	json_t *message;
 
 	FIELD_EACH (json_object_get(job->mail.answer, "messages"), message) {
@@ -387,7 +336,7 @@ static enum err follow_domains(struct flow *flow, struct store_txn *txn)
 
 static struct flow_next choose(struct flow *flow)
 {
-	struct job *job = admin_state(flow);
+	struct unexpunge *job = admin_state(flow);
 	const json_t *messages = json_object_get(job->mail.answer, "messages");
 	enum err err =
 		flow->err ? flow->err : flow_read(flow, 0, follow_domains);
@@ -413,7 +362,7 @@ static struct flow_next choose(struct flow *flow)
 
 static struct flow_next propose(struct flow *flow)
 {
-	const struct job *job = admin_state(flow);
+	const struct unexpunge *job = admin_state(flow);
 	const struct kept_box *box = box_in_hand(job);
 	const struct mailgroup_expunge purge = {
 		.mailbox = mailgroup_kept_id(box->target.mailbox),
@@ -437,7 +386,7 @@ static struct flow_next propose(struct flow *flow)
 			    mailgroup_copy_encode(&move, out), COUNT);
 }
 
-static enum err count_done(const struct job *job, struct slice payload,
+static enum err count_done(const struct unexpunge *job, struct slice payload,
 			   uint64_t *count_r)
 {
 	struct mailgroup_expunge_result purged = { 0 };
@@ -454,7 +403,7 @@ static enum err count_done(const struct job *job, struct slice payload,
 
 static struct flow_next count(struct flow *flow)
 {
-	struct job *job = admin_state(flow);
+	struct unexpunge *job = admin_state(flow);
 	enum err err = flow->err;
 	uint64_t done = 0;
 
@@ -477,7 +426,7 @@ static struct flow_next count(struct flow *flow)
 
 static struct flow_next advance(struct flow *flow)
 {
-	struct job *job = admin_state(flow);
+	struct unexpunge *job = admin_state(flow);
 	const struct kept_box *box = box_in_hand(job);
 
 	flow_forget_move(flow);
@@ -526,212 +475,9 @@ static const struct flow_step steps[] = {
 	[FOLLOW] = { "follow the user", follow, THEN(READ), TAKES_ERRORS },
 };
 
-/* ---- the answer ---- */
-
-/* Each sentence begins with "; ". */
-static void warn_of_expiry(const struct job *job, struct buf *out)
-{
-	uint64_t first_ms = UINT64_MAX;
-	uint64_t count = 0;
-
-	for (size_t i = 0; i < box_count(job); i++) {
-		const struct kept_box *box = kept_boxes_at(&job->boxes, i);
-
-		if (box->messages == 0 || box->expires_in_ms == 0)
-			continue;
-		count += box->messages;
-		if (box->expires_in_ms < first_ms)
-			first_ms = box->expires_in_ms;
-	}
-	if (count > 0) {
-		buf_printf(out,
-			   "; a rule of expiry applies to %" PRIu64
-			   " of the messages, and removes the first again in ",
-			   count);
-		units_format_duration(first_ms, out);
-	} else if (job->by_cause[MAILGROUP_BY_EXPIRY] > 0) {
-		buf_add_str(out, "; expired messages expire again if their "
-				 "rule is still in force, with their age "
-				 "counted from now");
-	}
-}
-
-static void add_warnings(const struct admin_call *call, struct buf *out)
-{
-	const struct settings *settings = call->node->settings;
-	const struct job *job = call->state;
-	uint64_t pulled = job->by_cause[MAILGROUP_BY_ADMIN];
-
-	if (job->lost_keywords)
-		buf_add_str(out, "; some messages are back without their "
-				 "keywords, because the mailbox has too many "
-				 "others");
-	if (job->action == UNEXPUNGE_LIST && job->messages > UNEXPUNGE_LIST_MAX)
-		buf_add_str(out, "; not all messages are listed; choose fewer "
-				 "with --mailbox or --since");
-	if (job->messages == 0 && settings->keep_expunged_ms == 0 &&
-	    !job->search.pull && (job->causes & 1u << MAILGROUP_BY_CLIENT))
-		buf_printf(out,
-			   "; this node does not keep %s; see "
-			   "store.keep_expunged in murderd.conf(5)",
-			   settings->keep_removed_ms > 0
-				   ? "mail that clients expunge"
-				   : "expunged mail");
-	if (job->action == UNEXPUNGE_PURGE && admin_wipe_warning(call))
-		buf_printf(out, "; %s", admin_wipe_warning(call));
-	if (job->action != UNEXPUNGE_RESTORE)
-		return;
-	warn_of_expiry(job, out);
-	if (pulled > 0 && job->causes == ALL_CAUSES && job->ids.count == 0 &&
-	    !job->search.pull)
-		buf_printf(out,
-			   "; an administrator had expunged %" PRIu64
-			   " of the messages, perhaps as dangerous; --cause "
-			   "selects",
-			   pulled);
-}
-
-static int compare_newest_first(const void *a, const void *b)
-{
-	uint64_t first_ms = field_number(*(json_t *const *)a, "expunged_ms");
-	uint64_t second_ms = field_number(*(json_t *const *)b, "expunged_ms");
-
-	return compare_u64(&second_ms, &first_ms);
-}
-
-static json_t *list_pulls(struct admin_call *call)
-{
-	const struct job *job = call->state;
-	json_t **all =
-		arena_zalloc(&call->arena, json_object_size(job->pulls) + 1,
-			     sizeof(json_t *));
-	json_t *items = json_array();
-	size_t count = 0;
-
-	FIELD_EACH_KEY (job->pulls, it)
-		all[count++] = json_object_iter_value(it);
-	qsort(all, count, sizeof(json_t *), compare_newest_first);
-	for (size_t i = 0; i < count; i++) {
-		json_object_del(all[i], "last_box");
-		admin_query_hide_outsiders(call, all[i]);
-		json_array_append(items, all[i]);
-	}
-	return items;
-}
-
-static void report(struct admin_call *call)
-{
-	static const char *const actions[] = { "restore", "list", "purge",
-					       "pulls" };
-	const struct job *job = call->state;
-	json_t *mailboxes = json_array();
-	struct buf *warnings = admin_buf(call);
-
-	for (size_t i = 0; i < box_count(job); i++) {
-		const struct kept_box *box = kept_boxes_at(&job->boxes, i);
-		json_t *item;
-
-		if (box->messages == 0)
-			continue;
-		item = kept_box_json(&job->boxes, box);
-		field_set(item, "messages", box->messages);
-		field_append(mailboxes, item);
-	}
-	add_warnings(call, warnings);
-	admin_shortfall(call, "incomplete", job->incomplete,
-			"not all folders are done");
-	if (job->action == UNEXPUNGE_RESTORE)
-		admin_shortfall(call, "incomplete", job->boxes.excluded,
-				"the folders of administrators are left out");
-	admin_ok(call,
-		 FIELDS("action", actions[job->action], "count", job->messages,
-			"mailboxes", mailboxes, "messages",
-			json_incref(job->listed), "incomplete", job->incomplete,
-			"failures", json_incref(job->failures), "pulls",
-			job->pulls ? list_pulls(call) : NULL, "warning",
-			warnings->len > 0 ? buf_cstr(warnings) + 2 : NULL));
-}
-
-static void add_preview_objects(struct admin_call *call)
-{
-	const struct job *job = call->state;
-
-	for (size_t i = 0; i < json_array_size(job->failures); i++) {
-		json_t *item = json_array_get(job->failures, i);
-
-		json_object_update_missing(
-			admin_preview_object(
-				call, slice_str(field_string(item, "name")),
-				field_string(item, "error")),
-			item);
-	}
-	for (size_t i = 0; i < box_count(job); i++) {
-		const struct kept_box *box = kept_boxes_at(&job->boxes, i);
-		json_t *item;
-
-		if (box->messages == 0)
-			continue;
-		item = kept_box_json(&job->boxes, box);
-		field_set(item, "messages", box->messages);
-		field_set(item, "bytes", box->bytes);
-		json_object_update_new(
-			admin_preview_object(call, box->name, NULL), item);
-	}
-}
-
-/* Nothing takes back a restore for all users either. */
-static void end_preview(struct admin_call *call)
-{
-	static const char *const verbs[] = { "bring back", "list", "destroy",
-					     "list" };
-	const struct job *job = call->state;
-	bool is_final = job->action == UNEXPUNGE_PURGE ||
-			(job->action == UNEXPUNGE_RESTORE && is_for_all(job));
-	struct buf *warnings = admin_buf(call);
-
-	add_preview_objects(call);
-	admin_would(call,
-		    is_final && job->messages > 0 ? ADMIN_FINAL
-						  : ADMIN_REVERSIBLE,
-		    "%s %" PRIu64 " expunged message%s", verbs[job->action],
-		    job->messages, job->messages == 1 ? "" : "s");
-	if (job->incomplete > 0)
-		admin_preview_note(call,
-				   "%" PRIu64 " of the folders or groups would "
-				   "be left out",
-				   job->incomplete);
-	add_warnings(call, warnings);
-	if (warnings->len > 0)
-		admin_preview_note(call, "%s", buf_cstr(warnings) + 2);
-	if (is_final)
-		admin_preview_limit(call, "shown_ms", job->newest_ms);
-	admin_preview_end(call);
-}
-
-static void finish(struct admin_call *call)
-{
-	const struct job *job = call->state;
-	enum err err = call->flow.err;
-	const char *why = err_text(err);
-
-	if (err == ERR_GONE)
-		why = "the mailbox has just been deleted";
-	if (err == ERR_HELD)
-		why = ADMIN_ON_HOLD;
-	if (!err && admin_is_preview(call))
-		end_preview(call);
-	else if (!err)
-		report(call);
-	else
-		admin_fail(call, err,
-			   "unexpunge stopped after %" PRIu64
-			   " messages: %s; it is safe to run the command again",
-			   job->messages, why);
-}
-
 static void purged(struct admin_call *call)
 {
-	admin_wipe_after(call, finish);
+	admin_wipe_after(call, unexpunge_answer);
 }
 
 /* ---- arguments ---- */
@@ -764,7 +510,8 @@ static unsigned causes_named(struct slice list)
 }
 
 /* These return what is wrong, or NULL. */
-static const char *take_filters(const struct admin_call *call, struct job *job)
+static const char *take_filters(const struct admin_call *call,
+				struct unexpunge *job)
 {
 	struct slice causes = admin_text_or_none(call, "cause");
 	struct slice ids = admin_text_or_none(call, "id");
@@ -791,7 +538,7 @@ static const char *take_filters(const struct admin_call *call, struct job *job)
 	return NULL;
 }
 
-static const char *take_pull(struct admin_call *call, struct job *job)
+static const char *take_pull(struct admin_call *call, struct unexpunge *job)
 {
 	const char *id = field_string(call->args, "pull");
 
@@ -812,7 +559,8 @@ static const char *take_pull(struct admin_call *call, struct job *job)
 	return NULL;
 }
 
-static const char *take_arguments(struct admin_call *call, struct job *job)
+static const char *take_arguments(struct admin_call *call,
+				  struct unexpunge *job)
 {
 	bool is_named = admin_name(call).len > 0 || admin_filled(call, "user");
 	bool by_pull = admin_given(call, "pull") || admin_filled(call, "pulls");
@@ -853,7 +601,7 @@ static const char *take_arguments(struct admin_call *call, struct job *job)
 /* admin_folder_resolve has made the directory current. */
 void admin_unexpunge(struct admin_call *call)
 {
-	struct job *job = admin_new_state(call, sizeof(*job), job_fini);
+	struct unexpunge *job = admin_new_state(call, sizeof(*job), job_fini);
 	const char *fault = take_arguments(call, job);
 
 	job->mail.query.handler = &admin_query;
@@ -869,5 +617,5 @@ void admin_unexpunge(struct admin_call *call)
 	else if (job->action == UNEXPUNGE_PURGE && !admin_is_preview(call))
 		admin_start(call, steps, ARRAY_LEN(steps), purged);
 	else
-		admin_start(call, steps, ARRAY_LEN(steps), finish);
+		admin_start(call, steps, ARRAY_LEN(steps), unexpunge_answer);
 }

@@ -12,4 +12,6 @@ src_server_libserver_a_SOURCES += \
 	src/server/admin/helpdesk/lane.c \
 	src/server/admin/helpdesk/lane.h \
 	src/server/admin/helpdesk/selection.c \
-	src/server/admin/helpdesk/selection.h
+	src/server/admin/helpdesk/selection.h \
+	src/server/admin/helpdesk/unexpunge.h \
+	src/server/admin/helpdesk/unexpunge_answer.c

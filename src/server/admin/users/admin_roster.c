@@ -1,17 +1,17 @@
 /*
- * alias, acl-group, send-as and domain: add and remove; alias set; domain grant
- * and revoke.
+ * alias, acl-group and send-as: add and remove; alias set; domain grant and
+ * revoke.
  *
  * All users of a request are looked up before anything is proposed. A long list
  * takes several commands; after a failure, repeating the request is safe.
  */
+#include "base/panic.h"
 #include "base/slice_set.h"
 #include "cluster/access/domains.h"
 #include "cluster/access/kept_address.h"
 #include "cluster/access/roster_name.h"
 #include "cluster/directory/accounts/alias_link.h"
-#include "cluster/directory/accounts/api_token.h"
-#include "cluster/directory/accounts/former_domain.h"
+#include "cluster/directory/accounts/people.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "node/settings/user_names.h"
 #include "server/admin/accounts/admin_password.h"
@@ -45,15 +45,6 @@ struct edit {
 	struct buf *why;
 	admin_step *next; /* once the name is known */
 };
-
-static enum err resolve(const struct admin_call *call, struct store_txn *txn,
-			enum roster_kind kind, struct slice typed,
-			struct buf *name, struct buf *why)
-{
-	return roster_name_resolve(
-		txn, kind, typed,
-		user_names_default_domain(call->node->settings), name, why);
-}
 
 static void find_name(struct admin_call *call)
 {
@@ -121,7 +112,9 @@ static bool find_link(struct admin_call *call, struct store_txn *txn,
 
 	buf_add_octet(member, ALIAS_LINK_MARK);
 	if (edit->kind != ROSTER_ALIAS ||
-	    resolve(call, txn, ROSTER_ALIAS, typed, member, edit->why)) {
+	    roster_name_resolve(txn, ROSTER_ALIAS, typed,
+				user_names_default_domain(call->node->settings),
+				member, edit->why)) {
 		buf_clear(edit->why);
 		return false;
 	}
@@ -478,19 +471,17 @@ static enum err collect(struct admin_call *call, struct store_txn *txn)
 static const char *explain_refusal(enum err err)
 {
 	if (err == ERR_INUSE)
-		return "the domain is being renamed; wait for the end of that";
+		return ROSTER_DOMAIN_IS_RENAMED;
 	if (err == ERR_CANNOT)
 		return "an alias domain is one @DOMAIN that leads to one other "
 		       "@DOMAIN; it has no catch-all, and no other alias "
 		       "domain leads to it";
-	return err == ERR_LIMIT ? "an alias has at most 100 users or other "
-				  "members unless it "
-				  "is a list, a list 100 posters, an account "
-				  "100 senders, "
-				  "a domain 100 administrators, and a user 500 "
-				  "aliases and "
-				  "5000 groups"
-				: NULL;
+	if (err == ERR_LIMIT)
+		return "an alias has at most 100 users or other members unless "
+		       "it is a list, a list 100 posters, an account 100 "
+		       "senders, a domain 100 administrators, and a user 500 "
+		       "aliases and 5000 groups";
+	return NULL;
 }
 
 _Static_assert(ROSTER_MEMBERS_MAX == 100 && ROSTERS_OF_USER_MAX == 500 &&
@@ -731,73 +722,4 @@ void admin_domain_grant(struct admin_call *call)
 void admin_domain_revoke(struct admin_call *call)
 {
 	begin(call, ROSTER_DOMAIN, false, edit_members);
-}
-
-/* ---- domains ---- */
-
-static void describe_domain(struct admin_call *call, struct store_txn *txn,
-			    struct slice domain)
-{
-	enum admin_finality finality = ADMIN_REVERSIBLE;
-	struct directory_walk walk;
-	struct roster_entry entry;
-	struct api_token token;
-
-	roster_walk_members(&walk, txn, ROSTER_DOMAIN, domain);
-	while (roster_next(&walk, &entry)) {
-		(void)admin_preview_object(call, entry.user,
-					   "no longer its administrator");
-		finality = ADMIN_FINAL;
-	}
-	directory_walk_end(&walk);
-	api_token_walk(&walk, txn);
-	while (api_token_next(&walk, &token)) {
-		if (!slice_eq(token.domain, domain))
-			continue;
-		(void)admin_preview_object(call, token.name,
-					   "an API token that is revoked");
-		finality = ADMIN_FINAL;
-	}
-	directory_walk_end(&walk);
-	admin_would(call, finality, "remove the domain \"%.*s\"",
-		    SLICE_FMT(domain));
-}
-
-static void set_domain(struct admin_call *call)
-{
-	struct edit *edit = call->state;
-	const struct directory_domain_set command = { buf_slice(edit->name),
-						      edit->add };
-	enum err err = ERR_NONE;
-
-	if (admin_is_preview(call)) {
-		describe_domain(call, call->txn, command.name);
-		if (!directory_domain_is_added(call->txn, command.name))
-			err = ERR_NOTFOUND;
-	}
-	if (!edit->add && domain_is_in_use(call->txn, command.name))
-		admin_warn(call,
-			   "the domain still has users or aliases; they stay, "
-			   "and are no longer separate from other domains");
-	if (!err)
-		err = directory_domain_set_encode(&command, admin_body(call));
-	call->explain = explain_refusal;
-	admin_propose(call, 0, DIRECTORY_DOMAIN_SET, err, "domain", admin_done);
-}
-
-void admin_domain_add(struct admin_call *call)
-{
-	begin(call, ROSTER_DOMAIN, true, set_domain);
-}
-
-void admin_domain_remove(struct admin_call *call)
-{
-	begin(call, ROSTER_DOMAIN, false, set_domain);
-}
-
-void admin_domain_exists(struct admin_call *call)
-{
-	admin_ok(call, FIELDS("exists", recipient_domain_exists(
-						call->node->settings, call->txn,
-						admin_name(call))));
 }

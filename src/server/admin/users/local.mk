@@ -1,6 +1,7 @@
 # Admin commands on users, aliases, ACL groups and domains.
 
 src_server_libserver_a_SOURCES += \
+	src/server/admin/users/admin_domain.c \
 	src/server/admin/users/admin_erase.c \
 	src/server/admin/users/admin_explain.c \
 	src/server/admin/users/admin_lock.c \

@@ -12,6 +12,9 @@
 	"lists, senders, and members other than users and aliases need " \
 	"every node to be upgraded first"
 
+#define ROSTER_DOMAIN_IS_RENAMED \
+	"the domain is being renamed; wait for the end of that"
+
 /* Appends the stored form of the argument "name". False: the call has failed.
  */
 must_use bool roster_prepare_name(struct admin_call *call,
