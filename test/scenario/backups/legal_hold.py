@@ -193,6 +193,52 @@ def no_way_of_deleting_destroys_held_mail():
 
 
 @test
+def no_overwriting_destroys_held_mail():
+    """Each event and message is replaced, or its folder is."""
+    with with_clients(murder.Node(settings=SETTINGS)) as node:
+        backup, ics = Path(node.folder, "backup"), Path(node.folder, "a.ics")
+        node.user(KIM)
+        node.ctl("user", "hold", KIM)
+        dav = dav_client.Client(node, KIM)
+        work = dav.calendars + "Work/"
+        dav.request("MKCALENDAR", work).expect(201)
+        for number, (home, name) in enumerate(
+                ((dav.calendar, "a"), (dav.calendar, "b"), (work, "b"),
+                 (dav.calendar, "c"), (work, "c")), 21):
+            dav.put(home + name, dav_client.event(
+                name, f"message {number}")).expect(201)
+        for method, name in ("MOVE", "b"), ("COPY", "c"):
+            dav.request(method, work + name, Destination=dav.calendar + name,
+                        Overwrite="T").expect(204)
+        ics.write_bytes(dav_client.event("a", "message 26"))
+        node.ctl("import", "--user", KIM, "--update", str(ics))
+        with Imap(node.imap_port, KIM) as imap:
+            imap.append("INBOX", message(1))
+            imap.ok("RENAME INBOX Before")
+            imap.ok("CREATE Plans")
+            imap.append("Plans", message(2))
+            node.ctl("backup", str(backup))
+            imap.ok("DELETE Plans")
+            imap.ok("CREATE Plans")
+            expunge(imap, 3, "Plans")
+            imap.ok("CREATE Box")
+            imap.append("Box", message(4))
+        kim = jmap_site.User(node, KIM, is_new=False)
+        [box] = [one["id"] for one in kim.call("Mailbox/get")["list"]
+                 if one["name"] == "Box"]
+        assert kim.call("Mailbox/set", destroy=[box],
+                        onDestroyRemoveEmails=True)["destroyed"]
+        node.ctl("mailbox", "delete", "--user", KIM, "Before", "--yes")
+        node.ctl("user", "set", KIM, "--quota", "1K")
+        node.ctl("restore", str(backup), "--user", KIM)
+        node.ctl("user", "move", KIM, other_group(node))
+        node.sweep()
+        found = {number_of(text) for text, _ in exported(node)}
+        assert found == {1, 2, 3, 4, 21, 22, 24}, found
+        node.verify()
+
+
+@test
 def held_mail_comes_back_or_goes_when_the_hold_ends():
     with murder.Node(settings=SETTINGS, env=TUNE) as node:
         hold_some(node)
