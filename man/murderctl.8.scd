@@ -965,7 +965,8 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	_backup_ if no snapshot has recorded the erasure. It cannot remove what is
 	*outside*: _shared_ (messages that others had too when the erasure began),
 	_snapshots_, _offsite_, _versions_, _former_bucket_, _former_prefixes_,
-	_old_server_, _removed_nodes_, _source_ and _system_.
+	_old_server_, _removed_nodes_, _source_, _others_ (their own data) and
+	_system_.
 
 *user erasures*
 	List the erased users, unfinished ones first. JSON key: *erasures*, each as

@@ -145,6 +145,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/undo/erasure.h \
 	src/cluster/directory/undo/erasure_begin.c \
 	src/cluster/directory/undo/erasure_begin.h \
+	src/cluster/directory/undo/erasure_traces.c \
+	src/cluster/directory/undo/erasure_traces.h \
 	src/cluster/directory/undo/losses.c \
 	src/cluster/directory/undo/lost_nodes.c \
 	src/cluster/directory/undo/lost_nodes.h \

@@ -18,6 +18,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_command.c \
 	src/cluster/mailgroup/mailgroup_command.h \
 	src/cluster/mailgroup/mailgroup_copy.c \
+	src/cluster/mailgroup/mailgroup_copying.h \
 	src/cluster/mailgroup/mailgroup_deleted.c \
 	src/cluster/mailgroup/mailgroup_deleted.h \
 	src/cluster/mailgroup/mailgroup_end.c \
@@ -48,6 +49,7 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/mailgroup/mailgroup_refs.h \
 	src/cluster/mailgroup/mailgroup_replace.c \
 	src/cluster/mailgroup/mailgroup_replace.h \
+	src/cluster/mailgroup/mailgroup_restore.c \
 	src/cluster/mailgroup/mailgroup_result.c \
 	src/cluster/mailgroup/mailgroup_row.c \
 	src/cluster/mailgroup/mailgroup_row.h \

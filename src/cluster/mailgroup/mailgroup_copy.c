@@ -1,5 +1,5 @@
 /*
- * COPY and MOVE inside the group, in one step or staged, and RESTORE.
+ * COPY and MOVE inside the group, in one step or staged.
  *
  * The messages that are there are chosen and looked at, their keywords get
  * numbers in the target, then each is written there, with what every user has
@@ -11,13 +11,9 @@
  */
 #include "base/feature/feature.h"
 #include "base/mem.h"
-#include "cluster/mailgroup/mailgroup_apply.h"
 #include "cluster/mailgroup/mailgroup_backup.h"
+#include "cluster/mailgroup/mailgroup_copying.h"
 #include "cluster/mailgroup/mailgroup_events.h"
-#include "cluster/mailgroup/mailgroup_hold.h"
-#include "cluster/mailgroup/mailgroup_kept.h"
-#include "cluster/mailgroup/move/mailgroup_move.h"
-#include "cluster/mailgroup/mailgroup_record.h"
 #include "raft/apply/meta.h"
 
 #define MODSEQ_MAX ((uint64_t)INT64_MAX)
@@ -29,32 +25,10 @@
 #define LARGE_STRUCTURE 4096
 #define COPIED_STRUCTURES_MAX ((size_t)2 * 1024 * 1024)
 
-struct copied {
-	uint32_t uid;                 /* at the source */
-	struct mailgroup_state state; /* keywords as in the target */
-};
-
-struct copying {
-	struct mailgroup_box source; /* read only, unless MOVE expunges */
-	struct mailgroup_box target;
-	struct copied *messages; /* in the arena */
-	uint32_t count;
-	uint64_t octets;
-	struct mailgroup_left_out left_out;
-	struct mailgroup_removal removal; /* of the copies */
-	bool move;
-	bool same_time;    /* the copies keep their saved_ms and removal */
-	bool same_uids;    /* and their UIDs */
-	bool left_claimed; /* MOVE has left some that others have claimed */
-	uint64_t heir; /* RESTORE: gets the \Seen of the source's owner; 0: none
-			*/
-};
-
 /* ---- looking ---- */
 
-static enum err open_both(struct mailgroup_apply *a, struct copying *c,
-			  uint64_t source,
-			  const struct mailgroup_target *target)
+enum err copying_open(struct mailgroup_apply *a, struct copying *c,
+		      uint64_t source, const struct mailgroup_target *target)
 {
 	enum err err = mailgroup_box_open(&c->source, a, source, 0);
 
@@ -86,9 +60,8 @@ static void choose_one(struct copying *c, uint32_t uid)
 	c->count++;
 }
 
-/* Those of `uids` that exist. */
-static void choose(struct mailgroup_apply *a, struct copying *c,
-		   const struct uidset *uids)
+void copying_choose(struct mailgroup_apply *a, struct copying *c,
+		    const struct uidset *uids)
 {
 	c->messages = arena_zalloc(a->arena, (size_t)uidset_size(uids),
 				   sizeof(*c->messages));
@@ -132,8 +105,7 @@ static enum err make_map(struct mailgroup_apply *a, struct copying *c,
 	return ERR_NONE;
 }
 
-/* Keywords by the source's numbers become those by the target's. */
-static enum err map_keywords(struct mailgroup_apply *a, struct copying *c)
+enum err copying_map_keywords(struct mailgroup_apply *a, struct copying *c)
 {
 	unsigned count = 0;
 	uint16_t *map;
@@ -157,6 +129,19 @@ static enum err map_keywords(struct mailgroup_apply *a, struct copying *c)
 				(void)keyword_set_add(&mapped,
 						      map[n] - FIRST_MAPPED);
 		*bits = mapped;
+	}
+	return err;
+}
+
+enum err copying_keep_look(struct mailgroup_apply *a, struct copying *c)
+{
+	enum err err = mailgroup_box_has_room(&c->target, c->count);
+
+	if (err == ERR_NONE && copying_map_keywords(a, c) != ERR_NONE) {
+		c->target.names = (struct mailgroup_names){ .loaded = false };
+		for (uint32_t i = 0; i < c->count; i++)
+			c->messages[i].state.keywords =
+				(struct mailgroup_keyword_bits){ 0 };
 	}
 	return err;
 }
@@ -290,11 +275,6 @@ static void copied_uids(const struct copying *c, struct uidset *uids_r)
 		uidset_add(uids_r, c->messages[i].uid, c->messages[i].uid);
 }
 
-static uint64_t weight_of(const struct copying *c)
-{
-	return mailgroup_hold_weight(c->octets, c->count);
-}
-
 /* ---- COPY and MOVE ---- */
 
 /* For its owner, a move to another root is a deletion. It may write. */
@@ -309,7 +289,7 @@ static enum err move_held(struct mailgroup_apply *a, const struct copying *c)
 		err = mailgroup_keep(a, c->source.id, &uids,
 				     (struct mailgroup_removal){ 0 });
 	} else if (mailgroup_is_kept_id(c->source.id)) {
-		mailgroup_hold_refund(a, root, weight_of(c));
+		mailgroup_hold_refund(a, root, copying_weight(c));
 	}
 	uidset_fini(&uids);
 	return err;
@@ -319,13 +299,13 @@ static enum err copy_look(struct mailgroup_apply *a,
 			  const struct mailgroup_copy *command,
 			  struct copying *c)
 {
-	enum err err = open_both(a, c, command->source, &command->target);
+	enum err err = copying_open(a, c, command->source, &command->target);
 
 	if (err != ERR_NONE)
 		return err;
 	c->left_out = command->left_out;
 	c->move = command->move;
-	choose(a, c, &command->uids);
+	copying_choose(a, c, &command->uids);
 	if (c->count == 0 && c->left_claimed)
 		return ERR_INUSE;
 	err = mailgroup_box_has_room(&c->target, c->count);
@@ -336,7 +316,7 @@ static enum err copy_look(struct mailgroup_apply *a,
 	      !MUTANT("own_move_counts")))
 		err = mailgroup_box_quota(&c->target, &command->target,
 					  c->octets, c->count);
-	return err == ERR_NONE ? map_keywords(a, c) : err;
+	return err == ERR_NONE ? copying_map_keywords(a, c) : err;
 }
 
 /* Expunges the originals; gives the MODSEQ of that. */
@@ -351,8 +331,8 @@ static uint64_t move_away(struct copying *c, const struct uidset *uids)
 	return c->source.modseq;
 }
 
-static void copy_write(struct mailgroup_apply *a, bool move, struct copying *c,
-		       struct mailgroup_copy_result *result)
+void copying_write(struct mailgroup_apply *a, bool move, struct copying *c,
+		   struct mailgroup_copy_result *result)
 {
 	if (c->source.row.root != c->target.row.root &&
 	    c->target.row.root != MAILGROUP_KEPT_ROOT)
@@ -386,245 +366,16 @@ enum err mailgroup_apply_copy(struct mailgroup_apply *a,
 	enum err err = copy_look(a, command, c);
 
 	if (err == ERR_OVERQUOTA && MUTANT("refused_is_stored"))
-		copy_write(a, command->move, c, &result);
+		copying_write(a, command->move, c, &result);
 	if (!err && command->move)
 		err = move_held(a, c);
 	if (err)
 		return err;
 	if (c->count > 0)
-		copy_write(a, command->move, c, &result);
+		copying_write(a, command->move, c, &result);
 	mailgroup_event_copied(&c->target, command->target.purpose, c->count);
 	mailgroup_copy_result_encode(&result, &a->result->payload);
 	uidset_fini(&result.copied);
-	return ERR_NONE;
-}
-
-/* ---- kept messages (mailgroup_kept.h) ---- */
-
-/* Prepares the copies. Keywords that do not fit are left out. */
-static enum err keep_look(struct mailgroup_apply *a, struct copying *c)
-{
-	enum err err = mailgroup_box_has_room(&c->target, c->count);
-
-	if (err == ERR_NONE && map_keywords(a, c) != ERR_NONE) {
-		c->target.names = (struct mailgroup_names){ .loaded = false };
-		for (uint32_t i = 0; i < c->count; i++)
-			c->messages[i].state.keywords =
-				(struct mailgroup_keyword_bits){ 0 };
-	}
-	return err;
-}
-
-static enum err keep_copies(struct mailgroup_apply *a, uint64_t mailbox,
-			    const struct uidset *uids,
-			    struct mailgroup_removal removal)
-{
-	const struct mailgroup_target kept = {
-		.mailbox = mailgroup_kept_id(mailbox),
-		.root = MAILGROUP_KEPT_ROOT,
-	};
-	struct copying *c = ARENA_NEW(a->arena, struct copying);
-	struct mailgroup_copy_result result = { 0 };
-	enum err err = open_both(a, c, mailbox, &kept);
-
-	if (err)
-		return err;
-	c->removal = removal;
-	choose(a, c, uids);
-	err = mailgroup_hold_admit(a, c->source.row.root, weight_of(c));
-	if (!err)
-		err = keep_look(a, c);
-	if (!err && c->count > 0) {
-		copy_write(a, false, c, &result);
-		mailgroup_hold_charge(a, c->source.row.root, weight_of(c));
-	}
-	uidset_fini(&result.copied);
-	return err;
-}
-
-enum err mailgroup_keep(struct mailgroup_apply *a, uint64_t mailbox,
-			const struct uidset *uids,
-			struct mailgroup_removal removal)
-{
-	bool is_held = mailgroup_held_root(a->txn, mailbox) != 0;
-	enum err err;
-
-	if (uids->count == 0 || (removal.keep_ms == 0 && !is_held))
-		return ERR_NONE;
-	if (is_held && mailgroup_is_kept_id(mailbox))
-		return ERR_HELD;
-	if (removal.cause != MAILGROUP_BY_CLIENT)
-		return keep_copies(a, mailbox, uids, removal);
-	err = keep_copies(
-		a, mailbox, uids,
-		(struct mailgroup_removal){ .deleter = removal.deleter });
-	if (err && is_held)
-		return err;
-	if (removal.keep_ms > 0)
-		mailgroup_kept_period_put(a, removal.keep_ms);
-	return ERR_NONE;
-}
-
-/* ---- RESTORE ---- */
-
-static void choose_first(struct mailgroup_apply *a, struct copying *c)
-{
-	struct uidset all = { 0 };
-	struct uidset first = { 0 };
-	uint64_t left = MAILGROUP_ROWS_MAX;
-
-	mailgroup_uids(a->txn, c->source.id, &all);
-	for (size_t i = 0; i < all.count && left > 0; i++) {
-		uint32_t from = all.ranges[i].first;
-		uint64_t count = (uint64_t)all.ranges[i].last - from + 1;
-
-		count = count < left ? count : left;
-		uidset_add(&first, from, (uint32_t)(from + count - 1));
-		left -= count;
-	}
-	choose(a, c, &first);
-	uidset_fini(&first);
-	uidset_fini(&all);
-}
-
-/* A user who was removed and added again has a new id, which is the root. */
-static uint64_t heir_of(const struct copying *c)
-{
-	struct mailgroup_users users = mailgroup_box_users(&c->source);
-
-	for (size_t i = 0; i < users.count; i++)
-		if (users.ids[i] == c->target.row.root)
-			return 0;
-	return c->target.row.root;
-}
-
-static enum err restore_look(struct mailgroup_apply *a,
-			     const struct mailgroup_restore *command,
-			     struct copying *c)
-{
-	enum err err;
-
-	if (mailgroup_is_blocked(a->txn, command->source) ||
-	    mailgroup_is_blocked(a->txn, command->target))
-		return ERR_MOVED;
-	mailgroup_box_open_sealed(&c->source, a, command->source, 0);
-	mailgroup_box_open_sealed(&c->target, a, command->target,
-				  command->root);
-	if (!c->source.sealed)
-		return ERR_INVALID;
-	if (mailgroup_is_purging(a->txn, command->source) ||
-	    mailgroup_is_purging(a->txn, command->target))
-		return ERR_NONE;
-	if (c->source.row.claimed > 0)
-		return ERR_INUSE;
-	c->move = true;
-	c->heir = heir_of(c);
-	choose_first(a, c);
-	err = mailgroup_box_has_room(&c->target, c->count);
-	if (err == ERR_NONE)
-		err = mailgroup_box_may_change(&c->source);
-	return err == ERR_NONE ? map_keywords(a, c) : err;
-}
-
-/*
- * After the messages, the kept ones follow. The source is purged next, so a
- * failure is a refusal. Below the feature level they are left behind.
- */
-static enum err restore_kept_look(struct mailgroup_apply *a,
-				  const struct mailgroup_restore *command,
-				  struct copying *c)
-{
-	const struct mailgroup_target kept = {
-		.mailbox = mailgroup_kept_id(command->target),
-		.root = MAILGROUP_KEPT_ROOT,
-	};
-	enum err err;
-
-	if (!mailgroup_kept_exists(a->txn, command->source) ||
-	    mailgroup_is_purging(a->txn, command->source) ||
-	    mailgroup_is_purging(a->txn, command->target) ||
-	    mailgroup_kept_id(command->source) == kept.mailbox)
-		return ERR_NONE;
-	c->move = true;
-	c->same_time = true;
-	err = open_both(a, c, mailgroup_kept_id(command->source), &kept);
-	if (!err)
-		err = mailgroup_box_may_change(&c->source);
-	if (!err)
-		choose_first(a, c);
-	if (!err && c->count > 0)
-		err = keep_look(a, c);
-	if (err)
-		c->count = 0;
-	return level_has(meta_feature_level(a->txn), FEATURE_LEGAL_HOLD)
-		       ? err
-		       : ERR_NONE;
-}
-
-/* New mail must not get the UID of a message that was expunged, either. */
-static void keep_uids(struct copying *c, struct mailgroup_more_result *result)
-{
-	if (c->target.row.copying.id.turn != 0)
-		return;
-	if (c->count > 0) {
-		c->same_uids = c->messages[0].uid >= c->target.row.uidnext;
-		result->more = true;
-	} else if (c->target.row.uidnext < c->source.row.uidnext) {
-		c->target.row.uidnext = c->source.row.uidnext;
-		mailgroup_box_close(&c->target);
-	}
-}
-
-/* A hold finds the owner of kept messages by the row of their mailbox. */
-static void record_root(struct mailgroup_apply *a, struct mailgroup_box *box)
-{
-	struct mailgroup_mailbox row;
-
-	if (level_has(meta_feature_level(a->txn), FEATURE_LEGAL_HOLD) &&
-	    (!mailgroup_mailbox_get(a->txn, box->id, &row) || row.root == 0))
-		mailgroup_box_close(box);
-}
-
-void mailgroup_restore_fields(struct codec *codec,
-			      struct mailgroup_restore *command)
-{
-	codec_var64(shown_as(codec, "source"), &command->source);
-	codec_var64(shown_as(codec, "mailbox"), &command->target);
-	codec_var64(codec, &command->root);
-	if (command->source == command->target)
-		codec_fail(codec, ERR_INVALID);
-}
-
-enum err mailgroup_apply_restore(struct mailgroup_apply *a,
-				 struct mailgroup_restore *command)
-{
-	struct mailgroup_copy_result moved = { 0 };
-	struct mailgroup_more_result result = { 0 };
-	struct copying *c = ARENA_NEW(a->arena, struct copying);
-	struct copying *kept = ARENA_NEW(a->arena, struct copying);
-	enum err err = restore_look(a, command, c);
-
-	if (!err && c->count == 0)
-		err = restore_kept_look(a, command, kept);
-	if (err)
-		return err;
-	if (c->move && a->command->kind == MAILGROUP_RESTORE_UIDS)
-		keep_uids(c, &result);
-	if (c->move && a->command->kind != MAILGROUP_RESTORE)
-		result.more |= mailgroup_records_move(a, command->source,
-						      command->target);
-	if (c->count > 0) {
-		copy_write(a, true, c, &moved);
-		mailgroup_hold_refund(a, c->source.row.root, weight_of(c));
-		result.more |= c->source.row.exists > 0 ||
-			       mailgroup_kept_exists(a->txn, command->source);
-	} else if (kept->count > 0) {
-		record_root(a, &c->target);
-		copy_write(a, true, kept, &moved);
-		result.more |= kept->source.row.exists > 0;
-	}
-	mailgroup_more_result_encode(&result, &a->result->payload);
-	uidset_fini(&moved.copied);
 	return ERR_NONE;
 }
 
@@ -702,16 +453,16 @@ static enum err stage_look(struct mailgroup_apply *a,
 			   const struct mailgroup_copy_stage *command,
 			   struct copying *c)
 {
-	enum err err = open_both(a, c, command->source, &command->target);
+	enum err err = copying_open(a, c, command->source, &command->target);
 
 	if (err != ERR_NONE)
 		return err;
 	c->left_out = command->left_out;
-	choose(a, c, &command->uids);
+	copying_choose(a, c, &command->uids);
 	err = mailgroup_box_staging(&c->target, &command->copy,
 				    &command->target, command->staged,
 				    c->octets, c->count);
-	return err == ERR_NONE ? map_keywords(a, c) : err;
+	return err == ERR_NONE ? copying_map_keywords(a, c) : err;
 }
 
 static void stage_write(struct mailgroup_apply *a, struct copying *c,

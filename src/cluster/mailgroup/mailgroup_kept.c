@@ -1,11 +1,12 @@
 /*
- * The rows of kept messages that are not rows of a mailbox (mailgroup_kept.h).
+ * Keeps expunged messages, and records who deleted them (mailgroup_kept.h).
  */
 #include "cluster/mailgroup/mailgroup_kept.h"
 
 #include <string.h>
 
-#include "cluster/mailgroup/mailgroup_apply.h"
+#include "base/slice_set.h"
+#include "cluster/mailgroup/mailgroup_copying.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
 
 /* In the table TIME, beside the keys of mailgroup_row.c. */
@@ -36,6 +37,7 @@ const char *mailgroup_cause_name(enum mailgroup_cause cause)
 #define DELETER_PARTS_MIN 4
 #define DELETER_PART_MAX (MAILGROUP_DELETER_MAX / (DELETER_PARTS - 1) - 1)
 #define CUT_MARK "..."
+#define ERASED_MARK SLICE_LIT("(an erased user)")
 
 static void add_deleter_part(struct slice part, struct buf *out)
 {
@@ -82,6 +84,28 @@ struct mailgroup_deleter mailgroup_deleter_parse(struct slice text)
 	return deleter;
 }
 
+/* The IP address is the actor's, if any. Tokens and uids are no users. */
+bool mailgroup_deleter_erase(struct slice text, const struct slice_set *names,
+			     struct buf *out)
+{
+	struct mailgroup_deleter deleter = mailgroup_deleter_parse(text);
+	bool is_actor = slice_set_has(names, deleter.actor);
+	bool is_user = slice_set_has(names, deleter.name) &&
+		       !slice_eq(deleter.via, SLICE_LIT("api")) &&
+		       !slice_eq(deleter.via, SLICE_LIT("unix"));
+
+	if (!is_user && !is_actor)
+		return false;
+	if (is_actor || deleter.actor.len == 0 || deleter.pull.len > 0)
+		deleter.ip = SLICE_NONE;
+	if (is_user)
+		deleter.name = ERASED_MARK;
+	if (is_actor)
+		deleter.actor = ERASED_MARK;
+	mailgroup_deleter_format(&deleter, out);
+	return true;
+}
+
 /* An empty text takes no bytes, and any other at least two. */
 void mailgroup_deleter_field(struct codec *codec, struct slice *text)
 {
@@ -105,4 +129,54 @@ void mailgroup_kept_period_put(struct mailgroup_apply *a, uint64_t keep_ms)
 		return;
 	row_put_number(a->txn, a->scratch, MAILGROUP_TABLE_TIME, PERIOD_KEY,
 		       keep_ms);
+}
+
+static enum err keep_copies(struct mailgroup_apply *a, uint64_t mailbox,
+			    const struct uidset *uids,
+			    struct mailgroup_removal removal)
+{
+	const struct mailgroup_target kept = {
+		.mailbox = mailgroup_kept_id(mailbox),
+		.root = MAILGROUP_KEPT_ROOT,
+	};
+	struct copying *c = ARENA_NEW(a->arena, struct copying);
+	struct mailgroup_copy_result result = { 0 };
+	enum err err = copying_open(a, c, mailbox, &kept);
+
+	if (err)
+		return err;
+	c->removal = removal;
+	copying_choose(a, c, uids);
+	err = mailgroup_hold_admit(a, c->source.row.root, copying_weight(c));
+	if (!err)
+		err = copying_keep_look(a, c);
+	if (!err && c->count > 0) {
+		copying_write(a, false, c, &result);
+		mailgroup_hold_charge(a, c->source.row.root, copying_weight(c));
+	}
+	uidset_fini(&result.copied);
+	return err;
+}
+
+enum err mailgroup_keep(struct mailgroup_apply *a, uint64_t mailbox,
+			const struct uidset *uids,
+			struct mailgroup_removal removal)
+{
+	bool is_held = mailgroup_held_root(a->txn, mailbox) != 0;
+	enum err err;
+
+	if (uids->count == 0 || (removal.keep_ms == 0 && !is_held))
+		return ERR_NONE;
+	if (is_held && mailgroup_is_kept_id(mailbox))
+		return ERR_HELD;
+	if (removal.cause != MAILGROUP_BY_CLIENT)
+		return keep_copies(a, mailbox, uids, removal);
+	err = keep_copies(
+		a, mailbox, uids,
+		(struct mailgroup_removal){ .deleter = removal.deleter });
+	if (err && is_held)
+		return err;
+	if (removal.keep_ms > 0)
+		mailgroup_kept_period_put(a, removal.keep_ms);
+	return ERR_NONE;
 }

@@ -14,6 +14,7 @@
 
 struct codec;
 struct mailgroup_apply;
+struct slice_set;
 
 /* Set in the id of a kept mailbox. The directory's ids stay far below it. */
 #define MAILGROUP_KEPT_BIT (1ull << 62)
@@ -63,6 +64,10 @@ void mailgroup_deleter_format(const struct mailgroup_deleter *deleter,
 /* The parts borrow from `text`. */
 struct mailgroup_deleter mailgroup_deleter_parse(struct slice text);
 
+/* If `text` has one of these users, appends it without them. False: not so. */
+bool mailgroup_deleter_erase(struct slice text, const struct slice_set *names,
+			     struct buf *out);
+
 /* That text at the end of a command, where at most one more byte may follow. */
 void mailgroup_deleter_field(struct codec *codec, struct slice *text);
 
@@ -94,9 +99,8 @@ void mailgroup_kept_period_put(struct mailgroup_apply *a, uint64_t keep_ms);
 
 /*
  * For apply, before they are expunged: copies messages, if `removal` has a
- * period or their root is held (mailgroup_copy.c). A client's messages go
- * without a copy if there is no room, unless they are held. After an error
- * nothing was written.
+ * period or their root is held. A client's messages go without a copy if there
+ * is no room, unless they are held. After an error nothing was written.
  */
 must_use enum err mailgroup_keep(struct mailgroup_apply *a, uint64_t mailbox,
 				 const struct uidset *uids,

@@ -1,5 +1,6 @@
 /*
- * The step of a node's wipe that takes erased users out of its history.
+ * The names that an erased user had, and the step of a node's wipe that takes
+ * them out of its history.
  */
 #include "cluster/directory/accounts/alias_link.h"
 #include "cluster/directory/accounts/former_domain.h"
@@ -18,7 +19,7 @@ static void add_name(struct store_txn *txn, struct slice name,
 	struct slice local;
 	struct slice domain;
 
-	buf_add(names, &name, sizeof(name));
+	people_list_add(names, name);
 	names_split_user(name, &local, &domain);
 	if (domain.len == 0)
 		return;
@@ -31,32 +32,42 @@ static void add_name(struct store_txn *txn, struct slice name,
 			name_in_domain(name, slice_from(entry.name, 1), arena);
 
 		if (!directory_user_find(txn, other, &user))
-			buf_add(names, &other, sizeof(other));
+			people_list_add(names, other);
 	}
 	directory_walk_end(&walk);
+}
+
+void erasure_list_names(struct store_txn *txn, struct slice addresses,
+			struct buf *names)
+{
+	struct arena arena = { 0 };
+	struct slice name;
+
+	while (people_list_next(&addresses, &name))
+		add_name(txn, name, &arena, names);
+	arena_fini(&arena);
 }
 
 static struct logbook_erasure describe(struct store_txn *txn,
 				       const struct erasure *erasure,
 				       uint64_t now_ms, struct arena *arena)
 {
-	struct slice rest = arena_slice(arena, erasure->addresses);
 	struct logbook_erasure result = {
 		.user_id = erasure->id,
 		.until_ms = erasure->deleted_ms ? erasure->deleted_ms : now_ms,
 	};
-	struct buf names = { 0 };
-	struct slice name;
-	void *copy;
+	struct buf list = { 0 };
+	struct slice *names;
+	struct slice rest;
 
-	while (people_list_next(&rest, &name))
-		add_name(txn, name, arena, &names);
-	result.name_count = names.len / sizeof(name);
-	copy = arena_zalloc(arena, result.name_count + 1, sizeof(name));
-	if (names.len > 0)
-		memcpy(copy, names.data, names.len);
-	result.names = copy;
-	buf_fini(&names);
+	erasure_list_names(txn, erasure->addresses, &list);
+	rest = arena_take(arena, &list);
+	for (size_t i = 0; i < rest.len; i++)
+		result.name_count += rest.data[i] == 0;
+	names = arena_zalloc(arena, result.name_count + 1, sizeof(*names));
+	for (size_t i = 0; i < result.name_count; i++)
+		names[i] = slice_cut(&rest, 0);
+	result.names = names;
 	return result;
 }
 

@@ -67,14 +67,10 @@ static void add_nodes(struct store_txn *txn, const struct erasure *erasure,
 	struct slice reason;
 
 	directory_member_walk(&walk, txn);
-	while (directory_member_next(&walk, &member))
-		if (member.state != DIRECTORY_MEMBER_REMOVED &&
-		    !wipe_has_served(txn, member.node, erasure->wipe_index,
-				     &reason))
-			field_set(add(left, "node", "the files of %.*s: %s",
-				      SLICE_FMT(member.name),
-				      wipe_remedy(reason)),
-				  "node", member.name);
+	while (wipe_next_unserved(&walk, erasure->wipe_index, &member, &reason))
+		field_set(add(left, "node", "the files of %.*s: %s",
+			      SLICE_FMT(member.name), wipe_remedy(reason)),
+			  "node", member.name);
 	directory_walk_end(&walk);
 }
 
@@ -202,6 +198,11 @@ static json_t *list_outside(struct store_txn *txn,
 		add(outside, "source",
 		    "the user's entry in an account source, from which a login "
 		    "or a delivery would create an empty account");
+	add(outside, "others",
+	    "what is other users' own: mail from or to the user, also in the "
+	    "queue of a list or a forward; their subscriptions, scripts and "
+	    "contacts; queued events; all that is on hold, or has a "
+	    "namesake's name");
 	add(outside, "system",
 	    "the system's journal and log files, the MTA's queue, exports and "
 	    "test copies");

@@ -3,7 +3,7 @@
  *
  *   COUNTING  wait for a move -> ERASE_ROOT everywhere -> count shared bodies
  *   DELETING  USER_REMOVE -> PURGE -> wait for the intents -> ERASE_ROOT again
- *             -> request a wipe
+ *             -> SCRUB the directory -> request a wipe
  *   WIPING    wait for each node's report
  *   EXPIRING  wait for each group's pass, and then for the collector
  *
@@ -16,8 +16,11 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "base/time_units.h"
+#include "cluster/directory/accounts/people.h"
 #include "cluster/directory/members/directory_move.h"
+#include "cluster/directory/undo/erasure_traces.h"
 #include "cluster/mailgroup/erase/erase_root.h"
+#include "cluster/mailgroup/mailgroup_kept.h"
 #include "node/core/cluster_clock.h"
 #include "node/core/node_peers.h"
 #include "node/core/node_read.h"
@@ -37,12 +40,16 @@ struct erasures {
 	uint64_t told_ms;
 	struct group_numbers groups;
 	size_t group_at;
+	struct slice unsent; /* of `names`, to that group */
+	struct buf from;     /* of its next ERASE_ROOT */
+	struct buf traces;
 	struct shared_bodies shared;
 	struct wiped_check bucket;
 
 	/* The erasure in hand, and what the directory has of its user */
 	struct erasure erasure; /* of its slices, only the name */
 	struct buf name;
+	struct buf names; /* that the user has had */
 	bool has_account;
 	bool is_moving;
 	bool has_intents;
@@ -95,6 +102,16 @@ static void read_intents(struct erasures *erasures, struct store_txn *txn)
 	directory_walk_end(&walk);
 }
 
+static void read_names(struct erasures *erasures, struct store_txn *txn)
+{
+	struct buf own = { 0 };
+
+	erasure_list_own_addresses(txn, &erasures->erasure, &own);
+	buf_clear(&erasures->names);
+	erasure_list_names(txn, buf_slice(&own), &erasures->names);
+	buf_fini(&own);
+}
+
 /* ERR_END: no open erasure follows the one in hand. */
 static enum err read_next(struct flow *flow, struct store_txn *txn)
 {
@@ -105,14 +122,15 @@ static enum err read_next(struct flow *flow, struct store_txn *txn)
 		return ERR_END;
 	buf_set(&erasures->name, erasure->name);
 	erasure->name = buf_slice(&erasures->name);
-	erasure->identities = erasure->addresses = SLICE_NONE;
 	erasures->has_account = !undo_user_is_removed(txn, erasure->id);
 	erasures->is_moving = erasures->has_intents = false;
 	buf_clear(&erasures->kept);
 	if (erasure->step <= ERASURE_DELETING) {
 		group_numbers_read(&erasures->groups, txn);
 		read_intents(erasures, txn);
+		read_names(erasures, txn);
 	}
+	erasure->identities = erasure->addresses = SLICE_NONE;
 	erasures->has_bucket = wiped_has_bucket(txn);
 	erasures->has_written = wiped_has_written(txn);
 	erasures->collected_ms = wiped_collection_get(txn).began_ms;
@@ -128,6 +146,8 @@ enum {
 	COUNTED,
 	REMOVED,
 	PURGE,
+	FIND_TRACES,
+	SCRUB,
 	REQUESTED,
 	CHECKED,
 	ADVANCED
@@ -136,9 +156,11 @@ enum {
 static struct flow_next advance(struct flow *flow, enum erasure_step to)
 {
 	const struct erasures *erasures = flow->owner;
-	struct directory_user_erase command = { ERASURE_STEP,
-						erasures->erasure.step,
-						erasures->erasure };
+	struct directory_user_erase command = {
+		.action = ERASURE_STEP,
+		.from = erasures->erasure.step,
+		.erasure = erasures->erasure,
+	};
 
 	command.erasure.step = to;
 	return flow_propose(
@@ -175,10 +197,7 @@ static enum err read_wipes(struct flow *flow, struct store_txn *txn)
 	struct slice reason;
 
 	directory_member_walk(&walk, txn);
-	while (directory_member_next(&walk, &member)) {
-		if (member.state == DIRECTORY_MEMBER_REMOVED ||
-		    wipe_has_served(txn, member.node, index, &reason))
-			continue;
+	while (wipe_next_unserved(&walk, index, &member, &reason)) {
 		err = ERR_BUSY;
 		if (!is_new && !(reminds && reason.len == 0))
 			continue;
@@ -238,14 +257,28 @@ static struct flow_next begin(struct flow *flow)
 	if (step == ERASURE_DELETING && erasures->has_intents)
 		return flow_go(flow, PURGE);
 	erasures->group_at = 0;
+	erasures->unsent = buf_slice(&erasures->names);
+	buf_clear(&erasures->from);
 	return flow_go(flow, ERASE_ROOT);
+}
+
+/* As many whole names as one ERASE_ROOT takes. */
+static struct slice first_names(struct slice names)
+{
+	names = slice_first(names, ERASE_ROOT_NAMES_BYTES);
+	while (names.len > 0 && names.data[names.len - 1] != 0)
+		names.len--;
+	return names;
 }
 
 /* Outgoing mail and uploads stay behind when a user moves. */
 static struct flow_next erase_root(struct flow *flow)
 {
 	struct erasures *erasures = flow->owner;
-	const struct mailgroup_erase_root command = { erasures->erasure.id };
+	const struct mailgroup_erase_root command = {
+		erasures->erasure.id, first_names(erasures->unsent),
+		buf_slice(&erasures->from)
+	};
 
 	if (erasures->group_at < erasures->groups.count)
 		return flow_propose(flow,
@@ -254,10 +287,8 @@ static struct flow_next erase_root(struct flow *flow)
 				    mailgroup_erase_root_encode(
 					    &command, flow_command(flow)),
 				    ERASED);
-	if (erasures->erasure.step == ERASURE_DELETING) {
-		CRASH_POINT("erasure_deleted");
-		return wipe_request(flow, REQUESTED);
-	}
+	if (erasures->erasure.step == ERASURE_DELETING)
+		return flow_go(flow, FIND_TRACES);
 	erasures->shared.root = command.root;
 	erasures->shared.groups = &erasures->groups;
 	return shared_bodies_count(flow, &erasures->shared, COUNTED);
@@ -266,11 +297,16 @@ static struct flow_next erase_root(struct flow *flow)
 static struct flow_next erased(struct flow *flow)
 {
 	struct erasures *erasures = flow->owner;
-	struct mailgroup_more_result result = { .more = false };
-	enum err err = mailgroup_more_result(flow_result(flow), &result);
+	struct slice *unsent = &erasures->unsent;
 
-	erasures->group_at += !result.more;
-	return flow_check(flow, err, ERASE_ROOT);
+	buf_set(&erasures->from, flow_result(flow));
+	if (erasures->from.len == 0)
+		*unsent = slice_from(*unsent, first_names(*unsent).len);
+	if (erasures->from.len == 0 && unsent->len == 0) {
+		erasures->group_at++;
+		*unsent = buf_slice(&erasures->names);
+	}
+	return flow_go(flow, ERASE_ROOT);
 }
 
 static struct flow_next counted(struct flow *flow)
@@ -308,6 +344,47 @@ static struct flow_next purge(struct flow *flow)
 		directory_purge_encode(&command, flow_command(flow)), PURGE);
 }
 
+static enum err read_traces(struct flow *flow, struct store_txn *txn)
+{
+	struct erasures *erasures = flow->owner;
+	struct slice rest = buf_slice(&erasures->names);
+	struct slice_set names = { 0 };
+	struct slice name;
+
+	while (people_list_next(&rest, &name))
+		(void)slice_set_add(&names, name);
+	buf_clear(&erasures->traces);
+	erasure_traces_find(txn, &names, mailgroup_deleter_erase,
+			    &erasures->traces);
+	slice_set_fini(&names);
+	return ERR_NONE;
+}
+
+static struct flow_next find_traces(struct flow *flow)
+{
+	return flow_read_on_pool(flow, 0, read_traces, SCRUB);
+}
+
+static struct flow_next scrub(struct flow *flow)
+{
+	const struct erasures *erasures = flow->owner;
+	const struct directory_user_erase command = {
+		.action = ERASURE_SCRUB,
+		.erasure.id = erasures->erasure.id,
+		.traces = buf_slice(&erasures->traces),
+	};
+
+	if (command.traces.len == 0) {
+		CRASH_POINT("erasure_deleted");
+		return wipe_request(flow, REQUESTED);
+	}
+	CRASH_POINT("erasure_scrub");
+	return flow_propose(
+		flow, 0, DIRECTORY_USER_ERASE,
+		directory_user_erase_encode(&command, flow_command(flow)),
+		FIND_TRACES);
+}
+
 static struct flow_next requested(struct flow *flow)
 {
 	struct erasures *erasures = flow->owner;
@@ -342,12 +419,15 @@ static const struct flow_step erasure_steps[] = {
 		    THEN(ERASE_ROOT, REMOVED, PURGE, CHECKED, ADVANCED),
 		    WAITS_LONG },
 	[ERASE_ROOT] = { "delete rows in a group", erase_root,
-			 THEN(ERASED, COUNTED, REQUESTED), WAITS_LONG },
+			 THEN(ERASED, COUNTED, FIND_TRACES), WAITS_LONG },
 	[ERASED] = { "read the result", erased, THEN(ERASE_ROOT) },
 	[COUNTED] = { "store the count", counted, THEN(ADVANCED) },
 	[REMOVED] = { "remove the user", removed, THEN(REMOVED) },
 	[PURGE] = { "purge a deleted mailbox", purge, THEN(PURGE),
 		    TAKES_ERRORS },
+	[FIND_TRACES] = { "find the user's traces", find_traces, THEN(SCRUB),
+			  WAITS_LONG },
+	[SCRUB] = { "remove them", scrub, THEN(FIND_TRACES, REQUESTED) },
 	[REQUESTED] = { "store the request", requested, THEN(ADVANCED) },
 	[CHECKED] = { "store the date", checked, THEN(ADVANCED) },
 	[ADVANCED] = { "read the result", advanced, THEN_END, TAKES_ERRORS },
@@ -431,7 +511,10 @@ static void fini(struct job *job)
 	group_numbers_fini(&erasures->groups);
 	shared_bodies_fini(&erasures->shared);
 	wiped_check_fini(&erasures->bucket);
+	buf_fini(&erasures->from);
+	buf_fini(&erasures->traces);
 	buf_fini(&erasures->name);
+	buf_fini(&erasures->names);
 	buf_fini(&erasures->kept);
 }
 

@@ -14,6 +14,10 @@ extern const struct job_type erasures_job;
 bool erasure_owns(struct store_txn *txn, const struct erasure *erasure,
 		  const struct directory_intent *intent);
 
+/* Appends these, also as in other names of their domains. Lists of people.h. */
+void erasure_list_names(struct store_txn *txn, struct slice addresses,
+			struct buf *names);
+
 /* For wipe_set_forget: erases these users from the node's history. */
 must_use struct flow_next erasure_forget_await(struct flow *flow,
 					       unsigned next);

@@ -4,6 +4,7 @@
 import base64
 import contextlib
 import functools
+import pathlib
 import random
 from collections.abc import Iterator
 from typing import Any
@@ -26,7 +27,7 @@ test = murder.Tests()
 JANE, KIM, LEE = "jane@example.org", "kim@example.org", "lee@example.org"
 ALIAS = "jdoe@example.org"
 KINDS = ("inline", "large", "base64", "placed", "kept", "deleted", "queued",
-         "upload", "event", "script")
+         "upload", "event", "script", "folder", "alarm")
 NEEDLES = {(kind, part): traces.needle(kind + part)
            for kind in KINDS for part in ("subject", "body")}
 SECRETS = list(NEEDLES.values())
@@ -34,10 +35,11 @@ FOLDERS = {"wal", "directory", "g1", "g2", "bodies", "search"}
 WIPE_STAGES = 10
 PLACED_BYTES = 60000
 TUNE = ("object_grace_ms=1500,search_index_min=1,search_index_tick_ms=20,"
-        "search_index_soon_ms=50")
+        "search_index_soon_ms=50,checkpoint_age_ms=1000")
 STEPS = ("erasure_counted", "erasure_removed",
-         "erasure_purge", "erasure_deleted", "erasure_requested",
-         "erasure_wiped", "objects_wiped", "erasure_rewritten",
+         "erasure_purge", "erasure_scrub", "erasure_deleted",
+         "erasure_requested", "erasure_wiped",
+         "objects_wiped", "erasure_rewritten",
          "erasure_collected")
 
 
@@ -50,6 +52,22 @@ def letter(kind: str, size: int = 0) -> bytes:
                 + base64.encodebytes(b"see " + word).replace(b"\n", b"\r\n"))
     noise = base64.encodebytes(random.Random(kind).randbytes(size))
     return head + b"\r\n" + word + b"\r\n" + noise.replace(b"\n", b"\r\n")
+
+
+def add_alarms(node: Any, owner: str) -> str:
+    """Jane's own, in events of another user. Returns that calendar."""
+    with (contextlib.closing(dav_client.Client(node, owner)) as dav,
+          contextlib.closing(dav_client.Client(node, JANE)) as jane):
+        home = dav.calendars + "Team/"
+        dav.request("MKCALENDAR", home).expect(201)
+        dav.share(home, **{JANE: "read"}).expect(200)
+        for uid in "ab":
+            dav.put(home + uid, dav_client.event(uid)).expect(201)
+            jane.put(home + uid, dav_client.event(uid, more=(
+                "BEGIN:VALARM", "ACTION:DISPLAY", "TRIGGER:-PT5M",
+                "DESCRIPTION:" + NEEDLES["alarm", "body"].decode(),
+                "END:VALARM"))).expect(204)
+        return str(home)
 
 
 class Site(BucketSite):
@@ -82,9 +100,10 @@ class Site(BucketSite):
         with node.imap(JANE) as imap:
             ok(imap.append("INBOX", None, OLD, letter("placed", PLACED_BYTES)))
             self.flush()
-            ok(imap.create("Old"))
-            ok(imap.append("Old", None, None, letter("deleted", 9000)))
-            ok(imap.delete("Old"))
+            folder = NEEDLES["folder", "subject"].decode()
+            ok(imap.create(folder))
+            ok(imap.append(folder, None, None, letter("deleted", 9000)))
+            ok(imap.delete(folder))
             for number, (kind, size) in enumerate((
                     ("kept", 9000), ("inline", 0), ("large", 300000),
                     ("base64", 0))):
@@ -109,6 +128,7 @@ class Site(BucketSite):
             dav.propfind(dav.calendars, "D:displayname", depth=1)
             dav.put(dav.calendar + "a.ics", dav_client.event(
                 "a", NEEDLES["event", "subject"].decode())).expect(201)
+        add_alarms(node, KIM)
 
     def await_traces(self) -> None:
         """The search must be able to find the text in each kind of file."""
@@ -118,6 +138,10 @@ class Site(BucketSite):
         found = set().union(*traces.find(self[0], SECRETS).values())
         assert {kind for (kind, _), word in NEEDLES.items()
                 if word in found} == set(KINDS), found
+        assert any(NEEDLES["deleted", "body"] in frame
+                   for name, data in traces.files(self[0])
+                   if name.startswith("bodies/")
+                   for frame in traces.frames(data)), "nothing is compressed"
 
     def assert_erased(self, objects: list[str]) -> None:
         """Objects are encrypted, so they are judged by name and size."""
@@ -181,7 +205,8 @@ def nothing_is_left_on_three_nodes_or_in_the_bucket() -> None:
         assert "bucket" in kinds(report["left"]), report
         await_end(site)
         report = site[2].ctl("user", "erase", JANE)
-        assert not report["left"] and kinds(report["outside"]) == ["system"]
+        assert not report["left"], report
+        assert kinds(report["outside"]) == ["others", "system"]
         site.assert_erased(objects)
         assert site[0].try_ctl("mailbox", "undelete",
                                "example.org!user.jane")[0] == 1
@@ -207,6 +232,7 @@ def restart(site: Site, point: str | None) -> None:
 def erase_with_a_kill_at(point: str) -> None:
     with Site(3) as site:
         site.populate()
+        site.await_traces()
         objects = site.janes_objects()
         restart(site, point)
         site.settle()
@@ -267,7 +293,8 @@ def the_report_names_a_node_that_is_down_shared_mail_and_versions() -> None:
         await_end(site)
         assert traces.find(site[2], SECRETS) == {}
         report = site[2].ctl("user", "erase", JANE)
-        assert kinds(report["outside"]) == ["shared", "versions", "system"]
+        assert kinds(report["outside"]) == ["shared", "versions", "others",
+                                            "system"]
         assert site.texts(site[2], KIM) == texts
         assert "erasure_stuck" not in troubles(site[0])
 
@@ -343,6 +370,96 @@ def names_in_former_domains_leave_the_history() -> None:
         node.ctl("user", "erase", "jane@three.example")
         assert "history" not in traces.kinds(node, names)
         assert "history" in traces.kinds(node, [KIM.encode()])
+
+
+def deleters(node: Any, user: str) -> list[tuple[str, bool]]:
+    """Of a kept message and a deleted folder: the name, and if it has an IP."""
+    found = (node.ctl("message", "unexpunge", "--user", user,
+                      "--list")["messages"]
+             + node.ctl("mailbox", "deleted", "--user", user)["mailboxes"])
+    return [(one["deleted_by"], "deleted_from" in one) for one in found]
+
+
+@test
+def what_the_user_did_in_other_accounts_goes_unless_it_is_held() -> None:
+    """Jane's name there is that of a former domain."""
+    secret = [NEEDLES["alarm", "body"]]
+    settings = 'mail_groups = 2; store = { keep_expunged = "7d"; };'
+    with dav_client.listening(murder.Node(settings=settings)) as node:
+        for user in JANE, KIM, LEE:
+            node.user(user)
+        for user in KIM, LEE:
+            node.ctl("mailbox", "acl", "--user", user, "INBOX", JANE,
+                     "lrswikxte")
+            inbox = "Other Users/" + user.split("@")[0]
+            with node.imap(JANE) as imap:
+                ok(imap.append(f'"{inbox}"', None, None, murder.message(1)))
+                expunge(imap, inbox, "1")
+                ok(imap.create(f'"{inbox}/Sub"'))
+                ok(imap.append(f'"{inbox}/Sub"', None, None, murder.message(2)))
+                ok(imap.delete(f'"{inbox}/Sub"'))
+            assert (seen := deleters(node, user)) == [(JANE, True)] * 2, seen
+        home = add_alarms(node, KIM)
+        assert traces.find(node, secret)
+        kim = dav_client.Client(node, KIM)
+        token = kim.sync(home)[1]
+        node.ctl("user", "hold", LEE)
+        node.ctl("domain", "rename", "example.org", "two.example", "--yes")
+        node.ctl("domain", "rename", "two.example", "three.example", "--yes")
+
+        report = node.ctl("user", "erase", "jane@three.example")
+        assert "on hold" in report["outside"][0]["text"], report
+        assert deleters(node, "kim@three.example") == [
+            ("(an erased user)", False)] * 2
+        assert deleters(node, "lee@three.example") == [(JANE, True)] * 2
+        assert traces.find(node, secret) == {}
+        kim = dav_client.Client(node, KIM)
+        assert kim.sync(home, token)[0] == {}
+        kim.get(home + "a").expect(200)
+        assert node.ctl("message", "unexpunge", "--user",
+                        "kim@three.example")["count"] == 1
+        node.verify()
+
+
+@test
+def a_leaver_whose_address_the_user_has_stays_a_deleter() -> None:
+    with murder.Node(settings='store = { keep_expunged = "7d"; };') as node:
+        for user in JANE, KIM, LEE:
+            node.user(user)
+        node.ctl("mailbox", "acl", "--user", KIM, "INBOX", LEE, "lrswite")
+        assert sieve_site.send(node, murder.message(1), KIM) == ["250"]
+        with node.imap(LEE) as imap:
+            expunge(imap, "Other Users/kim", "1")
+        node.ctl("user", "remove", LEE)
+        node.ctl("alias", "add", LEE, JANE)
+        node.ctl("user", "erase", JANE)
+        assert deleters(node, KIM) == [(LEE, True)]
+
+
+@test
+def the_names_of_restored_folders_leave_every_file() -> None:
+    """They are remembered with their UIDVALIDITY. One is Kim's by now."""
+    names = [traces.needle(f"folder{number}") for number in range(150)]
+    with murder.Node(settings="mail_groups = 1;") as node:
+        backup = str(pathlib.Path(node.folder, "backup"))
+        for user in JANE, KIM:
+            node.user(user)
+        with node.imap(JANE) as imap:
+            for name in names:
+                ok(imap.create(name.decode()))
+        node.ctl("backup", backup)
+        with murder.Node(settings="mail_groups = 1;") as new:
+            new.ctl("restore", backup)
+            new.ctl("mailbox", "rename",
+                    "example.org!user.jane." + names[0].decode(),
+                    "example.org!user.kim.Gift")
+            assert traces.find(new, names)
+            report = new.try_ctl("user", "erase", JANE)[1]
+            assert kinds(report["left"]) == ["backup"], report
+            assert not (found := traces.find(new, names)), found
+            with new.imap(KIM) as imap:
+                ok(imap.select("Gift"))
+            new.verify()
 
 
 @test

@@ -12,6 +12,7 @@ import base64
 import codecs
 import contextlib
 import ctypes
+import functools
 import hashlib
 import os
 import re
@@ -28,6 +29,7 @@ ZSTD.ZSTD_findFrameCompressedSize.restype = ctypes.c_size_t
 ZSTD.ZSTD_decompress_usingDict.restype = ctypes.c_size_t
 ZSTD_MAGIC = b"\x28\xb5\x2f\xfd"
 FRAME_MAX = 1 << 20
+UNUSED = bytes(256)  # most of a small database or log
 SQLITE_MAGIC = b"SQLite format 3\0"
 SEGMENT_BLOCK = 4096
 SEGMENT_IMAGE_BLOCKS_AT = 44  # struct header in search/segment.c
@@ -79,6 +81,7 @@ def forms(word: bytes) -> list[bytes]:
     return [form.lower() for form in (word, *encoded)]
 
 
+@functools.cache
 def trigram_words(word: bytes) -> str:
     """As trigram_word in src/imap/index/trigrams.c."""
     words = []
@@ -138,7 +141,8 @@ def find(node: murder.Node, needles: Iterable[bytes]) -> dict[str, set[bytes]]:
     words = {word: forms(word) for word in needles}
     found = {}
     for name, data in files(node):
-        text = b"\0".join([data, *frames(data)]).replace(b"\r\n", b"").lower()
+        text = b"\0".join([data, *frames(data)]).replace(UNUSED, b"\0")
+        text = text.replace(b"\r\n", b"").lower()
         here = {
             word
             for word, spellings in words.items()

@@ -2,8 +2,9 @@
  * UIDVALIDITY values that mailboxes brought from other servers.
  *
  * Such values are not unique, so the table ADOPTED remembers for ever which
- * mailbox had which name with which of them. No mailbox has the value 0: rows
- * under it mark the trees that were taken over from a MUPDATE backend.
+ * mailbox had which name with which of them, unless its user is erased. No
+ * mailbox has the value 0: rows under it mark the trees that were taken over
+ * from a MUPDATE backend.
  */
 #include "cluster/directory/migration/migration_row.h"
 
@@ -90,6 +91,22 @@ void directory_uidvalidity_arrive(struct directory_apply *a,
 	if (directory_uidvalidity_was_used(a->txn, mailbox->name,
 					   mailbox->uidvalidity, mailbox->id))
 		mailbox->uidvalidity = directory_new_uidvalidity(a);
+}
+
+void directory_uidvalidity_erase(struct directory_apply *a, uint32_t value,
+				 struct slice name)
+{
+	struct directory_mailbox mailbox;
+	struct store_key key;
+	uint64_t id = 0;
+
+	if (!pair_find(a->txn, value, name, &id))
+		return;
+	key = pair_key(value, name);
+	store_del(a->txn, DIRECTORY_TABLE_ADOPTED, store_key_slice(&key));
+	if (directory_mailbox_find_id(a->txn, id, &mailbox) &&
+	    mailbox.uidvalidity == value)
+		pair_put(a, value, mailbox.name, id);
 }
 
 /* After a rename, its row has the earlier name. */

@@ -74,6 +74,18 @@ bool wipe_has_served(struct store_txn *txn, uint32_t node, uint64_t index,
 	       report.reason.len == 0;
 }
 
+bool wipe_next_unserved(struct directory_walk *walk, uint64_t index,
+			struct directory_member *member_r,
+			struct slice *reason_r)
+{
+	while (directory_member_next(walk, member_r))
+		if (member_r->state != DIRECTORY_MEMBER_REMOVED &&
+		    !wipe_has_served(walk->txn, member_r->node, index,
+				     reason_r))
+			return true;
+	return false;
+}
+
 /* A node that is down cannot record since when it is due. */
 static void keep_owed(struct directory_apply *a, uint32_t node)
 {

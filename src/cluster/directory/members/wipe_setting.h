@@ -16,6 +16,8 @@
 #define WIPE_SETTING "wipe.wanted"
 
 struct directory_apply;
+struct directory_member;
+struct directory_walk;
 struct directory_group;
 struct directory_replica;
 struct store_txn;
@@ -45,6 +47,11 @@ bool wipe_is_due(struct store_txn *txn, uint32_t node);
  */
 bool wipe_has_served(struct store_txn *txn, uint32_t node, uint64_t index,
 		     struct slice *reason_r);
+
+/* In a walk of the members: the next that has not, and was not removed. */
+bool wipe_next_unserved(struct directory_walk *walk, uint64_t index,
+			struct directory_member *member_r,
+			struct slice *reason_r);
 
 /*
  * Apply replaces the token. The report of a node that is still due gets the

@@ -39,6 +39,10 @@ void directory_uidvalidity_adopt(struct directory_apply *a,
 void directory_uidvalidity_leave(struct directory_apply *a,
 				 const struct directory_mailbox *mailbox);
 
+/* Forgets an erased user's pair. A mailbox that lives on keeps its value. */
+void directory_uidvalidity_erase(struct directory_apply *a, uint32_t value,
+				 struct slice name);
+
 /* A mailbox takes another name. It gets a new value if the pair was used. */
 void directory_uidvalidity_arrive(struct directory_apply *a,
 				  struct directory_mailbox *mailbox);

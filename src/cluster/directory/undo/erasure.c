@@ -12,6 +12,8 @@
 #include "cluster/directory/accounts/sending.h"
 #include "cluster/directory/members/wipe_setting.h"
 #include "cluster/directory/migration/backends.h"
+#include "cluster/directory/undo/erasure_begin.h"
+#include "cluster/directory/undo/erasure_traces.h"
 #include "cluster/directory/undo/undo_apply.h"
 
 /* ---- identities ---- */
@@ -174,12 +176,18 @@ void directory_user_erase_fields(struct codec *codec,
 		[ERASURE_BEGIN] = "begin",
 		[ERASURE_STEP] = "step",
 		[ERASURE_RECORD] = "record",
+		[ERASURE_SCRUB] = "scrub",
 	};
 
 	command->action = codec_enum(codec, command->action, ERASURE_BEGIN,
-				     ERASURE_RECORD);
+				     ERASURE_SCRUB);
 	codec_show_word(codec, "action", actions, command->action);
 	codec_var64(shown_as(codec, "user_id"), &command->erasure.id);
+	if (command->action == ERASURE_SCRUB) {
+		codec_checked_bytes(codec, &command->traces, COMMAND_MAX,
+				    erasure_traces_check);
+		return;
+	}
 	if (command->action != ERASURE_STEP) {
 		person_fields(codec, &command->erasure);
 		return;
@@ -190,22 +198,31 @@ void directory_user_erase_fields(struct codec *codec,
 				  command->erasure.step >= command->from);
 }
 
+enum err erasure_check_user(struct store_txn *txn, uint64_t id,
+			    struct slice name)
+{
+	struct directory_account account;
+
+	if (legal_hold_is_on(txn, id))
+		return ERR_HELD;
+	if (directory_user_is_migrating(txn, name))
+		return ERR_INUSE;
+	directory_account_get(txn, name, &account);
+	return account.backend.len > 0 ? ERR_CANNOT : ERR_NONE;
+}
+
 static enum err disable(struct directory_apply *a,
 			const struct erasure *erasure)
 {
-	struct directory_account account;
 	struct directory_user user;
+	enum err err;
 
 	if (!directory_take_user(a, erasure->name, &user) ||
 	    user.id != erasure->id)
 		return ERR_NOTFOUND;
-	if (legal_hold_is_on(a->txn, user.id))
-		return ERR_HELD;
-	if (directory_user_is_migrating(a->txn, user.name))
-		return ERR_INUSE;
-	directory_account_get(a->txn, user.name, &account);
-	if (account.backend.len > 0)
-		return ERR_CANNOT;
+	err = erasure_check_user(a->txn, user.id, user.name);
+	if (err)
+		return err;
 	user.enabled = false;
 	directory_user_put(a->txn, a->scratch, &user);
 	return ERR_NONE;
@@ -331,6 +348,11 @@ enum err directory_apply_user_erase(struct directory_apply *a,
 		return advance(a, command);
 	case ERASURE_RECORD:
 		return record(a, command->erasure);
+	case ERASURE_SCRUB:
+		if (!erasure_find(a->txn, command->erasure.id, NULL))
+			return ERR_NOTFOUND;
+		erasure_traces_remove(a, command->traces);
+		return ERR_NONE;
 	}
 	return ERR_INVALID;
 }

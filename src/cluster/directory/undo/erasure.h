@@ -72,6 +72,7 @@ enum erasure_action {
 	ERASURE_BEGIN = 1,
 	ERASURE_STEP = 2,
 	ERASURE_RECORD = 3,
+	ERASURE_SCRUB = 4,
 };
 
 /*
@@ -86,11 +87,14 @@ enum erasure_action {
  *
  * RECORD takes name, time_ms and identities, and changes no user. EXISTS: all
  * of these identities are erased already.
+ *
+ * SCRUB takes id and `traces` (erasure_traces.h), and removes those. NOTFOUND.
  */
 struct directory_user_erase {
 	enum erasure_action action;
 	enum erasure_step from;
 	struct erasure erasure;
+	struct slice traces;
 };
 
 #endif

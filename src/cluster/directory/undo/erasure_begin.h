@@ -33,4 +33,8 @@ struct erasure erasure_prepare(struct store_txn *txn,
 			       const struct erasure_site *site,
 			       struct arena *arena);
 
+/* The refusals of BEGIN for a user who exists. */
+must_use enum err erasure_check_user(struct store_txn *txn, uint64_t id,
+				     struct slice name);
+
 #endif

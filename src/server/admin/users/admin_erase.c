@@ -7,8 +7,6 @@
 #include <inttypes.h>
 
 #include "base/fault.h"
-#include "cluster/directory/accounts/legal_hold.h"
-#include "cluster/directory/migration/backends.h"
 #include "cluster/directory/undo/erasure_begin.h"
 #include "node/control/reports.h"
 #include "node/core/cluster_clock.h"
@@ -90,20 +88,14 @@ static enum err check(struct store_txn *txn,
 		      const struct erasure_subject *subject)
 {
 	struct erasure erasure = { .id = 0 };
-	struct directory_account account;
 	unsigned count = 0;
 
 	while (erasure_next(txn, erasure.id, false, &erasure))
 		if (++count == ERASURES_MAX)
 			return ERR_LIMIT;
-	if (subject->kind != ERASURE_OF_USER)
-		return ERR_NONE;
-	if (legal_hold_is_on(txn, subject->id))
-		return ERR_HELD;
-	if (directory_user_is_migrating(txn, subject->name))
-		return ERR_INUSE;
-	directory_account_get(txn, subject->name, &account);
-	return account.backend.len > 0 ? ERR_CANNOT : ERR_NONE;
+	return subject->kind == ERASURE_OF_USER
+		       ? erasure_check_user(txn, subject->id, subject->name)
+		       : ERR_NONE;
 }
 
 static void count_mail(struct admin_call *call, struct store_txn *txn,
@@ -210,10 +202,7 @@ static bool nodes_are_wiping(const struct node *node, struct store_txn *txn,
 	struct slice reason;
 
 	directory_member_walk(&walk, txn);
-	while (directory_member_next(&walk, &member)) {
-		if (member.state == DIRECTORY_MEMBER_REMOVED ||
-		    wipe_has_served(txn, member.node, index, &reason))
-			continue;
+	while (wipe_next_unserved(&walk, index, &member, &reason)) {
 		is_owed = true;
 		is_working |= reason.len == 0 &&
 			      (member.node == node->identity.node ||

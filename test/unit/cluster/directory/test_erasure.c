@@ -59,8 +59,8 @@ static enum err begin(void)
 
 static enum err step(enum erasure_step from, enum erasure_step to)
 {
-	return APPLY(USER_ERASE, user_erase, ERASURE_STEP, from,
-		     { .id = ann, .step = to });
+	return APPLY(USER_ERASE, user_erase, .action = ERASURE_STEP,
+		     .from = from, .erasure = { .id = ann, .step = to });
 }
 
 static enum err hold(enum legal_hold_change change)

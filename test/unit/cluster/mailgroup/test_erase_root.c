@@ -9,6 +9,7 @@
 #include "cluster/mailgroup/mailgroup_events.h"
 #include "cluster/mailgroup/mailgroup_kept.h"
 #include "cluster/mailgroup/mailgroup_outbox.h"
+#include "cluster/mailgroup/mailgroup_row.h"
 #include "raft/apply/meta.h"
 
 #define BOX 1
@@ -44,16 +45,21 @@ static void teardown(void)
 
 TestSuite(erase_root, .init = setup, .fini = teardown);
 
-static void erase(uint64_t root)
+/* Returns the number of commands. */
+static unsigned erase(uint64_t root)
 {
-	struct mailgroup_more_result result;
+	struct buf from = { 0 };
+	unsigned count = 0;
 
 	do {
-		cr_assert_eq(APPLY(ERASE_ROOT, erase_root, root), ERR_NONE);
-		cr_assert_eq(
-			mailgroup_more_result(machine_payload(&g.m), &result),
-			ERR_NONE);
-	} while (result.more);
+		cr_assert_eq(APPLY(ERASE_ROOT, erase_root, root,
+				   SLICE_LIT("jane"), buf_slice(&from)),
+			     ERR_NONE);
+		buf_set(&from, machine_payload(&g.m));
+		count++;
+	} while (from.len > 0);
+	buf_fini(&from);
+	return count;
 }
 
 static void report_junk(uint64_t mailbox)
@@ -85,7 +91,7 @@ Test(erase_root, it_takes_the_events_of_one_root_with_their_bodies)
 	report_junk(BOX);
 	report_junk(OTHER);
 	group_expect_uids(&g, OUTBOX_MAILBOX, "1:2");
-	erase(group_target(BOX).root);
+	(void)erase(group_target(BOX).root);
 	group_expect_uids(&g, OUTBOX_MAILBOX, "2");
 	table.txn = machine_ask(&g.m);
 	cr_assert(event_next(&table, "rspamd", 0, &event));
@@ -108,5 +114,42 @@ Test(erase_root, a_purge_waits_for_a_claim_on_kept_mail)
 	cr_assert_eq(group_seal(&g, BOX), ERR_NONE);
 	cr_assert_eq(APPLY(PURGE, purge, BOX), ERR_INUSE);
 	cr_assert(mailgroup_mailbox_next(machine_ask(&g.m), 0) == BOX);
+	uidset_fini(&uids);
+}
+
+Test(erase_root, it_takes_the_name_off_kept_mail_in_batches)
+{
+	const char *const texts[][2] = {
+		{ "imap\n::1\njane\n", "imap\n\n(an erased user)\n" },
+		{ "imap\n::1\nkim\njane", "imap\n\nkim\n(an erased user)" },
+		{ "imap\n::1\njane\nkim", "imap\n::1\n(an erased user)\nkim" },
+		{ "admin\n\njane\n\nx\n7",
+		  "admin\n\n(an erased user)\n\nx\n7" },
+		{ "api\n\njane\n", "api\n\njane\n" },
+		{ "imap\n::1\njanet\n", "imap\n::1\njanet\n" },
+	};
+	const unsigned rounds = 50;
+	const unsigned batch = 100;
+	struct mailgroup_fixed fixed;
+	struct uidset uids = { 0 };
+
+	for (unsigned n = 0; n < rounds; n++) {
+		group_append(&g, BOX, batch, 0);
+		uidset_clear(&uids);
+		uidset_add(&uids, n * batch + 1, (n + 1) * batch);
+		cr_assert_eq(APPLY(EXPUNGE_KEEP, expunge_keep, 5000,
+				   { BOX, false, uids },
+				   slice_str(texts[n % ARRAY_LEN(texts)][0])),
+			     ERR_NONE);
+	}
+	cr_assert_gt(erase(group_target(OTHER).root), 3);
+	for (unsigned n = 0; n < rounds * batch; n++) {
+		cr_assert(mailgroup_fixed_get(machine_ask(&g.m), KEPT, n + 1,
+					      &fixed));
+		cr_assert(slice_eq(fixed.removal.deleter,
+				   slice_str(texts[n / batch % ARRAY_LEN(texts)]
+						  [1])),
+			  "%u", n);
+	}
 	uidset_fini(&uids);
 }
