@@ -527,4 +527,8 @@ static inline bool imap_kind_searches(enum imap_kind kind)
 /* False: there is no such command. The name may be in any case. */
 bool imap_kind_find(struct slice name, enum imap_kind *kind_r);
 
+/* The mailbox or quota root that a whole command names; NULL: none. */
+const struct imap_mailbox *
+imap_command_named(const struct imap_command *command);
+
 #endif

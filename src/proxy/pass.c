@@ -100,68 +100,17 @@ const struct imap_mailbox *pass_subject(const struct imap_command *command)
 		.valid = true,
 	};
 
-	switch (command->kind) {
-	case IMAP_APPEND:
-		return &command->append.mailbox;
-	case IMAP_COPY:
-	case IMAP_MOVE:
-		return &command->copy.mailbox;
-	case IMAP_CREATE:
-		return &command->create.mailbox;
-	case IMAP_DELETE:
-	case IMAP_GETACL:
-	case IMAP_MYRIGHTS:
-	case IMAP_SUBSCRIBE:
-		return &command->mailbox;
-	case IMAP_DELETEACL:
-	case IMAP_LISTRIGHTS:
-	case IMAP_SETACL:
-		return &command->acl.mailbox;
-	case IMAP_EXAMINE:
-	case IMAP_SELECT:
-		return &command->select.mailbox;
-	case IMAP_RENAME:
-		return &command->rename.from;
-	case IMAP_STATUS:
-		return &command->status.mailbox;
-	case IMAP_LIST: /* the home backend has the subscriptions */
-	case IMAP_LSUB:
-	case IMAP_XLIST:
-	case IMAP_UNSUBSCRIBE:
+	enum imap_kind kind = command->kind;
+
+	/* The home backend has the subscriptions. */
+	if (imap_kind_lists(kind) || kind == IMAP_UNSUBSCRIBE)
 		return &inbox;
-	case IMAP_AUTHENTICATE:
-	case IMAP_CANCELUPDATE:
-	case IMAP_CAPABILITY:
-	case IMAP_CHECK:
-	case IMAP_CLOSE:
-	case IMAP_COMPRESS:
-	case IMAP_ENABLE:
-	case IMAP_ESEARCH:
-	case IMAP_EXPUNGE:
-	case IMAP_FETCH:
-	case IMAP_GETMETADATA:
-	case IMAP_GETQUOTA:
-	case IMAP_GETQUOTAROOT:
-	case IMAP_ID:
-	case IMAP_IDLE:
-	case IMAP_LOGIN:
-	case IMAP_LOGOUT:
-	case IMAP_NAMESPACE:
-	case IMAP_NOOP:
-	case IMAP_NOTIFY:
-	case IMAP_REPLACE:
-	case IMAP_SEARCH:
-	case IMAP_SETMETADATA:
-	case IMAP_SETQUOTA:
-	case IMAP_SORT:
-	case IMAP_STARTTLS:
-	case IMAP_STORE:
-	case IMAP_THREAD:
-	case IMAP_UNAUTHENTICATE:
-	case IMAP_UNSELECT:
-		break;
-	}
-	return NULL;
+	/* These name a mailbox, but are never passed on. */
+	if (kind == IMAP_GETMETADATA || kind == IMAP_SETMETADATA ||
+	    kind == IMAP_GETQUOTA || kind == IMAP_GETQUOTAROOT ||
+	    kind == IMAP_SETQUOTA || kind == IMAP_REPLACE)
+		return NULL;
+	return imap_command_named(command);
 }
 
 /* ---- ends ---- */
