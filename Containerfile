@@ -59,7 +59,7 @@ ARG DEBIAN_FRONTEND=noninteractive
 COPY --from=package /murder_*.deb /tmp/
 # The group root may write too: a container with any other uid has that group.
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends poppler-data /tmp/murder_*.deb \
+    && apt-get install -y --no-install-recommends /tmp/murder_*.deb \
     && apt-get clean && rm -rf /var/lib/apt/lists/* /tmp/*.deb \
     && groupmod --gid 10143 murder \
     && usermod --uid 10143 murder \

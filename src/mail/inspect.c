@@ -133,9 +133,8 @@ enum err inspect_root(struct inspect_item *item,
 	struct buf made = { 0 };
 	enum err err;
 
-	if (item->structure.len > 0 &&
-	    !mail_structure_decode(item->structure, parts, root_r) &&
-	    !mail_structure_may_lack_parts(*root_r))
+	*root_r = mail_structure_all_parts(item->structure, parts);
+	if (*root_r)
 		return ERR_NONE;
 	err = inspect_parse(item, &made);
 	if (!err)

@@ -682,6 +682,16 @@ enum err mail_structure_decode(struct slice octets, struct arena *arena,
 	return ERR_CORRUPT;
 }
 
+const struct mime_part *mail_structure_all_parts(struct slice cached,
+						 struct arena *arena)
+{
+	const struct mime_part *root;
+
+	if (cached.len == 0 || mail_structure_decode(cached, arena, &root))
+		return NULL;
+	return mail_structure_may_lack_parts(root) ? NULL : root;
+}
+
 bool mail_structure_may_lack_parts(const struct mime_part *root)
 {
 	const uint8_t *text_of_table = structure_words[0].data;

@@ -79,6 +79,11 @@ struct mail_address *mail_structure_decode_list(struct unpack *in,
  */
 bool mail_structure_may_lack_parts(const struct mime_part *root);
 
+/* Decodes a cached structure. NULL: it does not show all parts; parse the body.
+ */
+const struct mime_part *mail_structure_all_parts(struct slice cached,
+						 struct arena *arena);
+
 /* Which octets of a part are meant (RFC 9051 section 6.4.5). */
 enum mail_section {
 	MAIL_SECTION_ALL,    /* "" and "1.2" */

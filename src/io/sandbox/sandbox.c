@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -40,6 +41,7 @@ enum ending {
 	ENDED_WELL,
 	ENDED_CRASHED,
 	ENDED_KILLED,
+	ENDED_STARVED,
 	ENDED_OVERRUN,
 	ENDED_STALLED,
 	ENDED_MALFORMED,
@@ -57,6 +59,7 @@ static const struct {
 	[ENDED_WELL] = { ERR_NONE, NULL },
 	[ENDED_CRASHED] = { ERR_CANNOT, "crashed or ran out of memory" },
 	[ENDED_KILLED] = { ERR_UNAVAILABLE, "was killed" },
+	[ENDED_STARVED] = { ERR_UNAVAILABLE, "may have lacked memory" },
 	[ENDED_OVERRUN] = { ERR_CANNOT, "took too much CPU time" },
 	[ENDED_STALLED] = { ERR_UNAVAILABLE, "stood still" },
 	[ENDED_MALFORMED] = { ERR_CANNOT, "gave an invalid result" },
@@ -357,6 +360,15 @@ static enum ending run_program(struct attempt *a)
 	return ending;
 }
 
+/* Would the machine refuse a worker the memory that it may use? */
+static bool is_short_of_memory(void)
+{
+	void *probe = mmap(NULL, SANDBOX_MEMORY_MAX, PROT_READ | PROT_WRITE,
+			   MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+
+	return probe == MAP_FAILED || munmap(probe, SANDBOX_MEMORY_MAX) != 0;
+}
+
 enum err sandbox_run(const struct sandbox_call *call)
 {
 	const struct in_hand work = { .task = call->kind->name,
@@ -375,6 +387,11 @@ enum err sandbox_run(const struct sandbox_call *call)
 		ending = workers_exist() ? run_outside(&attempt)
 					 : run_here(&attempt);
 	(void)in_hand_set(outer);
+	/* Such a caller keeps the verdict for good. */
+	if (call->outcome &&
+	    (ending == ENDED_CRASHED || ending == ENDED_REFUSED) &&
+	    is_short_of_memory())
+		ending = ENDED_STARVED;
 	if (ending == ENDED_CROWDED)
 		LOG_WARN("sandbox: too many long jobs; one for %s is refused",
 			 work.task);

@@ -30,11 +30,10 @@ bool mail_may_be_document(const struct mime_part *part)
 
 bool mail_may_have_documents(struct slice structure)
 {
-	const struct mime_part *part = NULL;
 	struct arena arena = { 0 };
-	bool may = structure.len == 0 ||
-		   mail_structure_decode(structure, &arena, &part) ||
-		   mail_structure_may_lack_parts(part);
+	const struct mime_part *part =
+		mail_structure_all_parts(structure, &arena);
+	bool may = !part;
 
 	for (; !may && part; part = mime_part_next(part, NULL))
 		may = mail_may_be_document(part);

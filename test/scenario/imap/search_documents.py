@@ -4,8 +4,12 @@
 import ctypes
 import glob
 import io
+import os
+import resource
+import signal
 import zipfile
 import zlib
+from concurrent.futures import ThreadPoolExecutor
 from email.message import EmailMessage
 from email.policy import SMTP
 from pathlib import Path
@@ -19,8 +23,13 @@ from polling import until
 
 test = murder.Tests()
 
+LATIN = b"/Subtype/Type1/BaseFont/Helvetica/Encoding/WinAnsiEncoding"
+JAPANESE = (b"/Subtype/Type0/BaseFont/M/Encoding/90ms-RKSJ-H/DescendantFonts"
+            b"[<</Type/Font/Subtype/CIDFontType0/BaseFont/M/CIDSystemInfo"
+            b"<</Registry(Adobe)/Ordering(Japan1)/Supplement 2>>>>]")
 
-def pdf(*lines, drawing=None):
+
+def pdf(*lines, drawing=None, font=LATIN):
     drawing = zlib.compress(drawing or b"BT /F 12 Tf 14 TL 50 700 Td %s ET" % (
         b" ".join(b"(%s) '" % line.encode("cp1252") for line in lines)))
     objects = [
@@ -30,8 +39,7 @@ def pdf(*lines, drawing=None):
         b"/Resources<</Font<</F 5 0 R>>>>>>",
         b"<</Length %d/Filter/FlateDecode>>stream\n%s\nendstream" % (
             len(drawing), drawing),
-        b"<</Type/Font/Subtype/Type1/BaseFont/Helvetica"
-        b"/Encoding/WinAnsiEncoding>>"]
+        b"<</Type/Font%s>>" % font]
     file, table = b"%PDF-1.4\n", b"xref\n0 6\n0000000000 65535 f \n"
     for number, body in enumerate(objects, 1):
         table += b"%010d 00000 n \n" % len(file)
@@ -190,6 +198,73 @@ def a_document_that_cannot_be_read_hides_no_other():
                 reason for reason, files in unread.items() for _ in files]
         assert node.ctl("index", "status")["unread_documents"] == 5
         assert not events(node, event="job_failed")
+
+
+def readers(node):
+    """The processes of pdftotext."""
+    for status in glob.glob("/proc/[0-9]*/stat"):
+        try:
+            pid, name, _, parent = Path(status).read_text().split()[:4]
+        except OSError:
+            continue
+        if (name, parent) == ("(pdftotext)", str(node.process.pid)):
+            yield int(pid)
+
+
+def failing_node():
+    """Its jobs are expected to fail."""
+    return murder.Node(settings=site.ON, env={"MURDER_TUNE": "planted_bugs=0"})
+
+
+def found_or_unavailable(client):
+    try:
+        return found(client, "muller")
+    except AssertionError as error:
+        assert "UNAVAILABLE" in str(error), error
+        return None
+
+
+@test
+def a_reader_that_is_killed_gives_no_verdict():
+    slow = pdf(drawing=b"q 1 0 0 1 0 0 cm Q " * 500_000
+               + b"BT /F 12 Tf 50 700 Td (muller) Tj ET")
+    with failing_node() as node, ThreadPoolExecutor() as pool:
+        node.user("john")
+        client = site.login(node)
+        load(client, [mail(slow)])
+        search = pool.submit(found_or_unavailable, client)
+        os.kill(until(lambda: next(readers(node), None), interval=0.01),
+                signal.SIGKILL)
+        assert search.result() in ([1], None)
+        assert events(node, event="job_failed", reason="was killed")
+        assert found(client, "muller") == [1]
+
+
+@test
+def a_failure_while_memory_is_short_gives_no_verdict():
+    with failing_node() as node:
+        node.user("john")
+        client = site.login(node)
+        load(client, [mail(b"%PDF-1.4\nnothing more")])
+        pid = node.process.pid
+        pages = int(Path(f"/proc/{pid}/statm").read_text().split()[0])
+        before = resource.prlimit(pid, resource.RLIMIT_AS, (
+            pages * resource.getpagesize() + (400 << 20), -1))
+        assert found_or_unavailable(client) is None and not texts(node)
+        resource.prlimit(pid, resource.RLIMIT_AS, before)
+        assert found(client, "muller") == [] and texts(node)
+
+
+@test
+def east_asian_text_is_found_with_poppler_data():
+    text = b"BT /F 12 Tf 50 700 Td <%s> Tj ET" % (
+        "請求書".encode("cp932").hex().encode())
+    with murder.Node(settings=site.ON) as node:
+        node.user("john")
+        client = site.login(node)
+        load(client, [mail(pdf(drawing=text, font=JAPANESE))])
+        assert found(client, "請求書") == (
+            [1] if Path("/usr/share/poppler/cMap").exists() else [])
 
 
 @test

@@ -19,23 +19,33 @@
 /* U+FFFC stands between two documents, so that no phrase spans them. */
 #define SEPARATOR "\n\xef\xbf\xbc\n"
 
+/* Without them, pdftotext silently leaves out East Asian text. */
+#define POPPLER_CMAPS "/usr/share/poppler/cMap"
+
 #define PIECE ((size_t)256 * 1024)
 
 /* tidy: allow globals: the machine's programs are the same for all nodes */
 static struct {
 	pthread_once_t once;
 	bool is_read;
+	bool has_cmaps;
 } pdf = { .once = PTHREAD_ONCE_INIT };
 
 static void look_for_pdftotext(void)
 {
 	pdf.is_read = sandbox_can_run(&mail_pdf_job);
+	pdf.has_cmaps = access(POPPLER_CMAPS, F_OK) == 0;
 }
 
 bool document_text_reads_pdf(void)
 {
 	(void)pthread_once(&pdf.once, look_for_pdftotext);
 	return pdf.is_read;
+}
+
+int document_text_origin(void)
+{
+	return document_text_reads_pdf() ? 1 + pdf.has_cmaps : 0;
 }
 
 bool document_text_is_searched(const struct search_index *index)
@@ -167,14 +177,13 @@ static void report_unread(const struct extraction *x)
 
 static enum err extract(struct extraction *x)
 {
-	struct slice cached = x->message->structure;
-	const struct mime_part *part = NULL;
 	struct arena arena = { 0 };
+	const struct mime_part *part =
+		mail_structure_all_parts(x->message->structure, &arena);
 	struct buf made = { 0 };
 	enum err err = ERR_NONE;
 
-	if (cached.len == 0 || mail_structure_decode(cached, &arena, &part) ||
-	    mail_structure_may_lack_parts(part)) {
+	if (!part) {
 		err = inspection_parse(x->how, x->message, &made);
 		if (!err)
 			err = mail_structure_decode(buf_slice(&made), &arena,

@@ -22,6 +22,9 @@ bool document_text_is_searched(const struct search_index *index);
 /* Whether this node reads PDF files. It does not change while it runs. */
 bool document_text_reads_pdf(void);
 
+/* Stands for what this node can read. Text of another origin is outdated. */
+int document_text_origin(void);
+
 /*
  * For inspection.documents. A document that is damaged, encrypted or above a
  * limit is logged, and has no text. Blocks.

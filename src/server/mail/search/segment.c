@@ -39,7 +39,7 @@ struct header {
 uint64_t segment_origin(void)
 {
 	const int numbers[] = { SEGMENT_VERSION, _libunistring_version,
-				document_text_reads_pdf() };
+				document_text_origin() };
 	const struct slice pieces[] = { slice_of(numbers, sizeof(numbers)),
 					slice_str(VERSION_UNNUMBERED),
 					slice_str(gnu_get_libc_version()) };

@@ -122,7 +122,6 @@ static struct slice structure_of(struct answerer *r,
 				 const struct emails_email *email)
 {
 	struct mailgroup_fixed fixed = { .size = 0 };
-	const struct mime_part *root;
 	struct emails_walk walk;
 	struct inspected copy = { .hash = email->hash, .size = email->size };
 	bool found = false;
@@ -137,10 +136,7 @@ static struct slice structure_of(struct answerer *r,
 			sha256_eq(&fixed.hash, &email->hash);
 	emails_walk_end(&walk);
 	arena_clear(&r->arena);
-	return found &&
-			       !mail_structure_decode(fixed.structure,
-						      &r->arena, &root) &&
-			       !mail_structure_may_lack_parts(root)
+	return found && mail_structure_all_parts(fixed.structure, &r->arena)
 		       ? fixed.structure
 		       : parse_body(r, &copy);
 }
