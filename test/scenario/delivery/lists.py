@@ -243,6 +243,31 @@ def a_refused_message_does_not_bounce_untried_members():
 
 
 @test
+def a_refused_message_bounces_for_no_member_who_was_deferred():
+    relay = Relay()
+    members = guests(5)
+    full = members[0], members[2]
+    relay.replies = {("RCPT", one): "452 4.2.2 full" for one in full} | {
+        ("DATA", one): "554 5.7.1 not for these" for one in members}
+    with site(relay) as node:
+        add_users(node, "boss")
+        add_list(node, members)
+        assert post(node, 1) == "250"
+
+        def left():
+            node.ctl("queue", "flush")
+            return sorted(one["to"] for one in queue(node))
+
+        until(lambda: left() == list(full), "the deferred members")
+        bounces = "".join(map(str, relay.to(BOSS)))
+        assert [one for one in members if one not in bounces] == list(full)
+        relay.replies = {}
+        until(lambda: not left())
+        assert set(reached(relay)) == {*full, BOSS}
+        node.verify()
+
+
+@test
 def a_long_list_goes_on_past_refused_members():
     relay = Relay()
     members = guests(600)

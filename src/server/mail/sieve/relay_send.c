@@ -57,6 +57,8 @@ struct relay_send {
 	struct buf refused; /* as in struct relay_split */
 	unsigned refusals;
 	struct buf refusal; /* a temporary one if there is any */
+	bool first_is_deferred;
+	size_t alike; /* bytes of the first run that is all deferred, or none */
 
 	bool over;
 	enum relay_result result;
@@ -293,8 +295,20 @@ static void send_mail(struct relay_send *send)
 	}
 }
 
-static void note_refusal(struct relay_send *send, const char *reply)
+/* The reply to `send->address`. */
+static void note_reply(struct relay_send *send, const char *reply)
 {
+	struct slice all = send->order.entry->mail.recipient;
+	size_t at = (size_t)(send->address.data - all.data);
+
+	if (at == 0)
+		send->first_is_deferred = reply[0] == '4';
+	if (at == send->alike && send->first_is_deferred == (reply[0] == '4'))
+		send->alike = all.len - send->untried.len;
+	if (reply[0] < '4') {
+		send->has_recipient = true;
+		return;
+	}
 	buf_add_slice(&send->refused, send->address);
 	buf_add_octet(&send->refused, 0);
 	if (send->refusals++ == 0 || reply[0] == '4')
@@ -318,13 +332,18 @@ static void conclude_split(struct relay_send *send)
 	conclude(send, RELAY_DEFERRED, buf_cstr(&send->refusal));
 }
 
-/* A refusal of the message says nothing of those who were not named yet. */
+/*
+ * A refusal of the message says nothing of those who were deferred, or not
+ * named yet. The entry is divided until its addresses have the same fate.
+ */
 static void conclude_tried(struct relay_send *send, const char *refusal)
 {
 	struct slice all = send->order.entry->mail.recipient;
 
-	buf_set(&send->refused, slice_first(all, all.len - send->untried.len));
-	buf_set(&send->refusal, slice_str(refusal));
+	send->untried = slice_from(all, send->alike);
+	buf_set(&send->refused, slice_first(all, send->alike));
+	if (!send->first_is_deferred)
+		buf_set(&send->refusal, slice_str(refusal));
 	conclude_split(send);
 }
 
@@ -338,7 +357,7 @@ static void next_recipient(struct relay_send *send)
 			lmtp_dial_rcpt(send->dial, buf_slice(&send->recipient));
 			return;
 		}
-		note_refusal(send, NOT_ASCII);
+		note_reply(send, NOT_ASCII);
 	}
 	if (send->has_recipient) {
 		send->state = STATE_DATA;
@@ -358,13 +377,10 @@ static void take_reply(struct relay_send *send, const char *reply)
 	if (send->state <= STATE_DATA && strncmp(reply, "530", 3) == 0) {
 		conclude(send, RELAY_DOWN, reply);
 	} else if (send->state == STATE_RCPT) {
-		if (reply[0] >= '4')
-			note_refusal(send, reply);
-		else
-			send->has_recipient = true;
+		note_reply(send, reply);
 		next_recipient(send);
 	} else if (reply[0] == '5' && send->has_recipient &&
-		   send->untried.len > 0) {
+		   send->alike < send->order.entry->mail.recipient.len) {
 		conclude_tried(send, reply);
 	} else if (reply[0] >= '4') {
 		conclude_by(send, reply);
