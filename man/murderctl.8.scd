@@ -768,7 +768,8 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	Change where a user's mail is, or the user's quota or privileges. No mail is copied.
 
 	*--disable* closes the user's connections on all nodes. Logins are refused, and
-	so is new mail, with "550 5.2.1". Stored mail is kept. *--enable* undoes it.
+	so is new mail, with "550 5.2.1". Stored mail is kept, and the user's outgoing queue
+	waits. *--enable* undoes it.
 
 	*--no-login* does the same, but mail still arrives, and an administrator can
 	log in for the user. *--login* undoes it.

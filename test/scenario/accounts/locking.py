@@ -1,8 +1,11 @@
 #!/usr/bin/env python3
 """A stolen account: `user lock`, `user unlock` and the queue of one user."""
 
+import os
+import signal
 import tempfile
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import murder
@@ -191,6 +194,51 @@ def a_lock_stops_a_message_that_the_relay_is_taking() -> None:
         relay.hangs["RCPT"].set()
         until(lambda: waiting(node) == 1 and relay.closed)
         assert not relay.received
+
+
+@test
+def the_queue_of_a_disabled_user_is_held() -> None:
+    for tune in "", ",feature_level=26":
+        relay = Relay(running=False)
+        with one_node(relay, tune=tune) as node:
+            add_users(node, JANE, JOHN)
+            submit(node, JANE, 2)
+            submit(node, JOHN, 1, "john")
+            node.ctl("user", "set", JANE, "--disable")
+            relay.start()
+            node.ctl("queue", "flush")
+            until(lambda: [one["error"] for one in queue(node)] == 2 * [
+                "the user is disabled"])
+            assert recipients(relay) == ["john0"]
+            node.ctl("user", "set", JANE, "--enable")
+            until(lambda: node.ctl("queue", "flush")["total"] == 0)
+            assert recipients(relay) == ["john0", "r0", "r1"]
+
+
+@test
+def a_message_that_bounces_during_a_removal_is_removed() -> None:
+    if not murder.has_faults():
+        return
+    relay = Relay()
+    relay.hangs = {"RCPT": threading.Event()}
+    relay.replies = {("RCPT", "r0@example.net"): "550 5.1.1 gone",
+                     ("RCPT", JANE): "451 4.3.0 later"}
+    with three_nodes(relay, MURDER_CRASH_AT="queue_listed:1:stop") as nodes, \
+            ThreadPoolExecutor() as pool:
+        group = nodes[0].user(JANE)
+        submit(nodes[0], JANE, 1)
+        until(lambda: relay.hanging)
+        leader = until(lambda: nodes.leader(group))
+        asked = next(node for node in nodes.nodes if node is not leader)
+        removal = pool.submit(asked.ctl, "queue", "remove", "--user", JANE)
+        os.waitpid(asked.process.pid, os.WUNTRACED)
+        try:
+            relay.hangs["RCPT"].set()
+            await_events(leader, 1, event="outgoing", kind="bounce")
+        finally:
+            asked.process.send_signal(signal.SIGCONT)
+        removal.result()
+        assert not queue(leader)
 
 
 @test

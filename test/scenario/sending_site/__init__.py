@@ -35,8 +35,9 @@ def one_node(relay: Relay, settings: str = "", tune: str = "") -> Any:
                              env={"MURDER_TUNE": TUNE + tune}))
 
 
-def three_nodes(relay: Relay, tune: str = "") -> cluster.Cluster:
-    nodes = cluster.Cluster(3, relay.setting, env={"MURDER_TUNE": TUNE + tune})
+def three_nodes(relay: Relay, tune: str = "", **env: str) -> cluster.Cluster:
+    nodes = cluster.Cluster(3, relay.setting,
+                            env={"MURDER_TUNE": TUNE + tune, **env})
     for node in nodes.nodes:
         equip(node)
     return nodes

@@ -7,6 +7,7 @@
 
 #include <inttypes.h>
 
+#include "base/fault.h"
 #include "base/panic.h"
 #include "cluster/directory/undo/undo.h"
 #include "cluster/mailgroup/mailgroup_outbox.h"
@@ -201,14 +202,26 @@ static struct flow_next list_next(struct flow *flow)
 	return admin_mail_read(flow, &visit->mail, visit->group, NULL, NOTE);
 }
 
+/* A message may have become a bounce, with a new id, before it was dropped. */
+static bool may_have_more(const struct queue_visit *visit)
+{
+	const json_t *page = page_of(visit);
+
+	for (size_t i = 0;
+	     visit->task == QUEUE_DROP && i < json_array_size(page); i++)
+		if (is_chosen(visit, json_array_get(page, i)))
+			return true;
+	return json_array_size(page) == QUEUE_LIST_MAX;
+}
+
 static struct flow_next list_more(struct flow *flow)
 {
 	struct queue_visit *visit = admin_state(flow);
-	const json_t *last = json_array_get(page_of(visit), QUEUE_LIST_MAX - 1);
+	const json_t *page = page_of(visit);
 
-	if (!last)
+	if (!may_have_more(visit))
 		return flow_go(flow, LIST);
-	visit->id = id_of(last);
+	visit->id = id_of(json_array_get(page, json_array_size(page) - 1));
 	return admin_mail_read(flow, &visit->mail, visit->group,
 			       json_pack("[I]", (json_int_t)visit->id), NOTE);
 }
@@ -303,6 +316,7 @@ static struct flow_next change(struct flow *flow)
 
 	if (!find_batch(visit, &command))
 		return flow_go(flow, LIST_MORE);
+	CRASH_POINT("queue_listed");
 	MUST(command.action != OUTBOX_DROP || command.user != 0);
 	err = mailgroup_outbox_encode(&command, flow_command(flow));
 	return flow_propose(flow, visit->group, MAILGROUP_OUTBOX, err, CHANGED);

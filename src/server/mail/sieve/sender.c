@@ -426,8 +426,10 @@ static enum verdict judge_owner(struct attempt *attempt, struct store_txn *txn)
 			"an administrator has removed it from the queue");
 	if (!has_name && !undo_user_find(txn, entry->owner.id, &user))
 		return judge_count(attempt, txn, entry->owner.name);
-	if (!account_is_able(txn, &user, ACCOUNT_QUEUES))
+	if (account_is_dormant(txn, &user))
 		return because(attempt, IS_REFUSED, SENDER_NOT_ABLE);
+	if (!account_is_able(txn, &user, ACCOUNT_QUEUES))
+		return because(attempt, MUST_WAIT, "the user is disabled");
 	if (!account_is_able(txn, &user, ACCOUNT_SENDS))
 		return because(attempt, MUST_WAIT, "the user is locked");
 	return judge_count(attempt, txn, user.name);
@@ -445,6 +447,9 @@ static enum err check_owner(struct flow *flow, struct store_txn *txn)
 static struct flow_next follow_verdict(struct attempt *attempt)
 {
 	MUST(attempt->verdict != MAY_GO);
+	if (attempt->verdict == MUST_WAIT &&
+	    !node_has(attempt->flow.node, FEATURE_LOCKS))
+		return flow_go(&attempt->flow, DEFER);
 	if (attempt->verdict == MUST_WAIT)
 		return propose(attempt, OUTBOX_WAIT,
 			       TUNED(outgoing_wait_ms, WAIT_MS), CHANGED);
