@@ -97,6 +97,29 @@ def a_rename_or_removal_lets_no_locked_session_send() -> None:
 
 
 @test
+def a_session_ends_with_its_name_and_passes_to_no_other_user() -> None:
+    joan, kim = "joan@example.org", "kim@example.org"
+    with three_nodes(Relay()) as nodes:
+        def is_ended(name: str) -> bool:
+            return all(rcpt(node, name, THIEF, sender="").startswith("421 ")
+                       for node in nodes.nodes)
+
+        node = nodes[0]
+        add_users(node, JANE, JOHN, kim)
+        node.ctl("user", "rename", JANE, joan)
+        assert is_ended(JANE) and not is_ended(joan)
+        node.ctl("user", "rename", JOHN, JANE)
+        assert is_ended(JANE) and is_ended(JOHN)
+        node.user(JOHN)
+        assert is_ended(JOHN)
+        assert smtp_login(node, JOHN) and rcpt(node, JOHN) == "DUNNO"
+        node.ctl("user", "remove", kim)
+        node.ctl("mailbox", "purge", "example.org!user.kim")
+        assert is_ended(kim)
+        node.verify()
+
+
+@test
 def odd_logins_are_counted_or_refused() -> None:
     with one_node(Relay(), tune=",sending_limit=2") as node:
         for login in "x" * 2000, "a\x01b":

@@ -221,6 +221,7 @@ static void user_add_write(struct directory_apply *a,
 	default_folders_make(a, user.name, &command->folders);
 	if (command->has_profile)
 		profile_add(a, user.id, command);
+	sending_take_name(a, user.name, user.id);
 	directory_event(a, DIRECTORY_EVENT_USER, user.id, user.name);
 	user_event(a, EVENT_USER_ADDED, &user);
 	result = (struct directory_user_add_result){
@@ -595,6 +596,7 @@ static void removal_write(struct directory_apply *a, const struct removal *r)
 	store_del(a->txn, DIRECTORY_TABLE_GRANT, store_key_slice(&key));
 	store_del(a->txn, DIRECTORY_TABLE_ACCOUNT, store_key_slice(&key));
 	store_del(a->txn, DIRECTORY_TABLE_HISTORY, store_key_slice(&id));
+	sending_end_name(a, r->user.name);
 	directory_rosters_follow(a, r->user.name, SLICE_NONE);
 	directory_homes_add(a, r->user.group, -1);
 	removal_purge(a, r);

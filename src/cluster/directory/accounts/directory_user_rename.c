@@ -3,6 +3,7 @@
  * form, and refuses if one is not possible. Only then does it write.
  */
 #include "cluster/directory/migration/backend_row.h"
+#include "cluster/directory/accounts/sending.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/members/directory_move.h"
 #include "cluster/directory/accounts/user_events.h"
@@ -501,6 +502,8 @@ static void write_user(struct directory_apply *a, const struct user_renaming *r)
 	directory_history_get(a->txn, r->user.id, &history);
 	history.former_name = r->command.from;
 	directory_history_put(a->txn, a->scratch, r->user.id, &history);
+	sending_take_name(a, r->command.to, r->user.id);
+	sending_end_name(a, r->command.from);
 	directory_event(a, DIRECTORY_EVENT_USER, r->user.id, r->command.from);
 	directory_event(a, DIRECTORY_EVENT_USER, r->user.id, r->command.to);
 	user_event_renamed(a, r->user.id, r->command.from, r->command.to);

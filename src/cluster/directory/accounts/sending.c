@@ -3,11 +3,17 @@
  *
  *   COUNTS   hour, name -> recipients of each class
  *   REACHED  hour, name -> the same, when one of them reached the limit
+ *   ENDED    hour, hash of a name that a user has lost -> no recipients
  *
  * The SMTP clients are in the user's own row of that table.
  */
 #include "cluster/directory/accounts/sending.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/compare.h"
+#include "base/digest.h"
 #include "base/fault.h"
 #include "base/feature/feature.h"
 #include "cluster/directory/accounts/people_row.h"
@@ -16,6 +22,9 @@
 #define TABLE DIRECTORY_TABLE_HISTORY
 #define COUNTS UINT64_MAX
 #define REACHED (UINT64_MAX - 1)
+#define ENDED (UINT64_MAX - 2)
+
+#define FENCE_HOURS (SMTP_FENCE_S / 3600)
 
 #define EXPIRED_MAX 8 /* rows of each kind that one COUNT deletes */
 
@@ -143,6 +152,19 @@ void sending_drop(struct store_txn *txn, struct slice name)
 	drop_name(txn, REACHED, name);
 }
 
+static void expire(struct store_txn *txn, uint64_t kind, uint64_t now,
+		   uint64_t kept)
+{
+	struct store_key key;
+	uint64_t hour = 0;
+
+	for (unsigned i = 0;
+	     i < EXPIRED_MAX && seek_row(txn, kind, &hour, &key) &&
+	     hour + kept < now;
+	     i++)
+		store_del(txn, TABLE, store_key_slice(&key));
+}
+
 static uint64_t count_rows(struct store_txn *txn, uint64_t kind)
 {
 	struct directory_walk walk;
@@ -161,7 +183,8 @@ static uint64_t count_rows(struct store_txn *txn, uint64_t kind)
 
 uint64_t sending_count_rows(struct store_txn *txn)
 {
-	return count_rows(txn, COUNTS) + count_rows(txn, REACHED);
+	return count_rows(txn, COUNTS) + count_rows(txn, REACHED) +
+	       count_rows(txn, ENDED);
 }
 
 /* ---- SMTP clients ---- */
@@ -198,6 +221,51 @@ void sending_end_logins(struct directory_apply *a, uint64_t user_id)
 	directory_history_put(a->txn, a->scratch, user_id, &history);
 }
 
+/* A hash, as the row outlasts an erasure. */
+static struct store_key ended_key(uint64_t hour, struct slice name)
+{
+	char hash[sizeof("0123456789abcdef")];
+
+	(void)snprintf(hash, sizeof(hash), "%" PRIx64, xxh3(name));
+	return name_key(ENDED, hour, slice_str(hash));
+}
+
+bool sending_name_has_ended(struct store_txn *txn, struct slice name,
+			    uint64_t now_ms)
+{
+	uint64_t hour = sending_hour(now_ms);
+	struct store_value value;
+	struct store_key key;
+
+	hour -= min_u64(hour, FENCE_HOURS);
+	for (; seek_row(txn, ENDED, &hour, &key); hour++) {
+		key = ended_key(hour, name);
+		if (store_get(txn, TABLE, store_key_slice(&key), &value))
+			return true;
+	}
+	return false;
+}
+
+void sending_end_name(struct directory_apply *a, struct slice name)
+{
+	uint64_t hour = sending_hour(a->command->proposed_at_ms);
+	struct store_key key = ended_key(hour, name);
+	struct counts none = { { 0 } };
+
+	if (!level_has(a->counters.feature_level, FEATURE_SENDING_LIMIT))
+		return;
+	ROW_PUT(a->txn, a->scratch, TABLE, store_key_slice(&key), counts_fields,
+		none);
+	expire(a->txn, ENDED, hour, FENCE_HOURS);
+}
+
+void sending_take_name(struct directory_apply *a, struct slice name,
+		       uint64_t user_id)
+{
+	if (sending_name_has_ended(a->txn, name, a->command->proposed_at_ms))
+		sending_end_logins(a, user_id);
+}
+
 /* ---- SENDING ---- */
 
 void directory_sending_fields(struct codec *codec,
@@ -225,18 +293,6 @@ void directory_sending_fields(struct codec *codec,
 		codec_u8(codec, &command->client.digest[i]);
 }
 
-/* `status` still shows the previous hour. */
-static void expire(struct store_txn *txn, uint64_t kind, uint64_t now)
-{
-	struct store_key key;
-	uint64_t hour = 0;
-
-	for (unsigned i = 0; i < EXPIRED_MAX &&
-			     seek_row(txn, kind, &hour, &key) && hour + 1 < now;
-	     i++)
-		store_del(txn, TABLE, store_key_slice(&key));
-}
-
 static enum err count_recipient(struct directory_apply *a,
 				const struct directory_sending *command)
 {
@@ -255,8 +311,10 @@ static enum err count_recipient(struct directory_apply *a,
 			counts_fields, counts);
 		buf_add_octet(&a->result->payload, 1);
 	}
-	expire(a->txn, COUNTS, hour);
-	expire(a->txn, REACHED, hour);
+	/* `status` still shows the previous hour. */
+	expire(a->txn, COUNTS, hour, 1);
+	expire(a->txn, REACHED, hour, 1);
+	expire(a->txn, ENDED, hour, FENCE_HOURS);
 	return ERR_NONE;
 }
 

@@ -46,6 +46,10 @@ bool sending_next_reached(struct directory_walk *walk, struct slice *name_r);
 bool sending_is_fenced(struct store_txn *txn, uint64_t user_id,
 		       struct smtp_client client, uint64_t now_s);
 
+/* Has a user lost this name in the last day, by a rename or a removal? */
+bool sending_name_has_ended(struct store_txn *txn, struct slice name,
+			    uint64_t now_ms);
+
 /* ---- SENDING ---- */
 
 /* Stored in logs. */
@@ -78,6 +82,11 @@ static inline bool sending_has_reached(struct slice result)
 
 /* The user's open SMTP sessions must log in again. */
 void sending_end_logins(struct directory_apply *a, uint64_t user_id);
+
+/* The MTA knows a session by its name, which must not pass to another user. */
+void sending_end_name(struct directory_apply *a, struct slice name);
+void sending_take_name(struct directory_apply *a, struct slice name,
+		       uint64_t user_id);
 
 /* Deletes all counts of this name. */
 void sending_drop(struct store_txn *txn, struct slice name);

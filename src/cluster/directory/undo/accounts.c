@@ -7,6 +7,7 @@
  */
 #include "base/feature/feature.h"
 #include "base/mem.h"
+#include "cluster/directory/accounts/sending.h"
 #include "cluster/directory/annotation/annotation_row.h"
 #include "cluster/directory/migration/backend_row.h"
 #include "cluster/directory/mailboxes/tree_bounds.h"
@@ -317,6 +318,7 @@ static void undelete_write(struct directory_apply *a,
 	welcome_back(a, &user);
 	password_index_add_user(a, &user);
 	standing_return(a, &user);
+	sending_take_name(a, user.name, user.id);
 	directory_event(a, DIRECTORY_EVENT_USER, user.id, user.name);
 	user_event(a, EVENT_USER_ADDED, &user);
 }

@@ -42,7 +42,7 @@ static bool is_valid(const struct node *node, struct store_txn *txn,
 }
 
 /* Was its user renamed or removed? listen.auth gives out no such name. */
-static bool is_former(const struct settings *settings, struct store_txn *txn,
+static bool is_former(const struct node *node, struct store_txn *txn,
 		      struct slice login)
 {
 	struct intent_search search = { .txn = txn, .owner = login };
@@ -50,7 +50,7 @@ static bool is_former(const struct settings *settings, struct store_txn *txn,
 	struct directory_intent intent;
 	struct roster_entry kept;
 
-	if (settings->auth.count == 0 ||
+	if (node->settings->auth.count == 0 ||
 	    directory_home_has_backend(
 		    directory_user_home(txn, login, &backend)))
 		return false;
@@ -58,7 +58,8 @@ static bool is_former(const struct settings *settings, struct store_txn *txn,
 		if (undo_keeps_account(txn, &intent) &&
 		    names_is_owner(intent.name, login))
 			return true;
-	return kept_address_find(txn, login, SLICE_NONE, &kept);
+	return sending_name_has_ended(txn, login, node_time_ms(node)) ||
+	       kept_address_find(txn, login, SLICE_NONE, &kept);
 }
 
 /* The cluster's own mail is counted for its owner, before the relay gets it. */
@@ -95,7 +96,7 @@ enum err smtp_login_judge(const struct node *node, struct store_txn *txn,
 	enum err err = ERR_NONE;
 
 	if (has_account ? !is_valid(node, txn, &user, request->client)
-			: is_former(settings, txn, login))
+			: is_former(node, txn, login))
 		return ERR_DENIED;
 	user_names_add_key(settings, login, &key);
 	if (request->is_rcpt &&
