@@ -599,12 +599,15 @@ whatever *log_level* is:
 - *admin*, *user_add*, *user_rename*, *user_remove*, *account*, *password_change*,
   *two_factor* and *migrated*
 - *login*, *login_failed*, *refused* and *policy*. Of those with the same event, user
-  and address, 100 an hour are kept, and the last has *more=yes*.
+  and address, 100 an hour are kept, and the last has *more=yes*. A name without an
+  account may be a password, so a failed login has *user=(unknown)* instead.
 
-The user id of a Unix socket's peer is called *peer_uid* there, and *event=admin* lacks
-the words of searches. *event=history_gap* stands for lines that were lost in the
-*duration_ms* before it. Its *reason* is _overload_, _disk_, _damage_ or _crash_.
-A search of that period exits with status 1, as does one beyond *log_history*.
+The user id of a Unix socket's peer is called *peer_uid* there. *event=admin* lacks
+the words of searches, and *event=sieve_error* what its reason quotes.
+*event=history_gap* stands for lines that were lost in the *duration_ms* before it. Its
+*reason* is _overload_, _disk_, _damage_, _deleted_, _node_removed_ or _crash_.
+A search of that period exits with status 1. So does one that may match a repeat that was not kept, or that
+begins before a node's history does. Without *--since*, a search covers *log_history*.
 
 The files are deleted up to a day after their time. The oldest go earlier if they take
 over 4 GiB, or while less than twice *store.space_min* is free. They are not backed up.

@@ -207,7 +207,7 @@ static void run_error(struct sieve_run *run, const struct sieve_node *node)
 {
 	struct slice text = sieve_expand(run, node->args[0].items);
 
-	sieve_fail(run, "the script reports: %.*s", SLICE_FMT(text));
+	sieve_fail(run, "the script reports: \"%.*s\"", SLICE_FMT(text));
 }
 
 static void run_command(struct sieve_run *run, const struct sieve_node *node)

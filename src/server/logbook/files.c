@@ -10,6 +10,7 @@
 
 #include "base/array.h"
 #include "base/compare.h"
+#include "base/time_units.h"
 #include "server/logbook/segment.h"
 
 #define OPEN_BYTES_MAX \
@@ -33,6 +34,7 @@ struct logbook_files {
 	struct segment_reader *reader;
 
 	bool is_loaded;
+	bool is_expected;
 	bool has_begun; /* a mark is this process's own */
 	bool is_marked;
 	struct summary *sealed; /* the oldest first */
@@ -80,6 +82,11 @@ void logbook_files_free(struct logbook_files **filesp)
 	*filesp = NULL;
 }
 
+void logbook_files_expect(struct logbook_files *files)
+{
+	files->is_expected = true;
+}
+
 /* ---- single files ---- */
 
 /* Valid until the next call. */
@@ -99,6 +106,11 @@ static enum err remove_file(struct logbook_files *files, uint32_t number,
 					   path_of(files, number, suffix));
 
 	return err == ERR_NOTFOUND ? ERR_NONE : err;
+}
+
+static enum err sync_names(struct logbook_files *files)
+{
+	return files->disk->sync_dir(files->disk, files->directory);
 }
 
 /* Into `files->stored`, which is empty after a failure. */
@@ -247,7 +259,7 @@ static enum err install(struct logbook_files *files, uint32_t number,
 	if (!err)
 		err = disk->rename(disk, draft, path_of(files, number, "seg"));
 	if (!err)
-		err = disk->sync_dir(disk, files->directory);
+		err = sync_names(files);
 	else if (remove_file(files, number, "tmp"))
 		err = ERR_IO;
 	mem_free(draft);
@@ -332,7 +344,7 @@ static enum err seal(struct logbook_files *files)
 				 end_ms(&files->sealed[files->count - 1]));
 	if (!err)
 		err = remove_file(files, number, "open");
-	return err ? err : files->disk->sync_dir(files->disk, files->directory);
+	return err ? err : sync_names(files);
 }
 
 static enum err append_block(struct logbook_files *files, struct slice *records)
@@ -376,6 +388,7 @@ struct listing {
 	struct logbook_files *files;
 	bool drops; /* every file */
 	uint32_t open_number;
+	uint32_t last_open; /* also if it was sealed */
 	enum err err;
 };
 
@@ -401,7 +414,7 @@ static void take_name(void *arg, const char *name)
 		listing->err = remove_file(files, listing->open_number, "open");
 	listing->open_number = 0;
 	if (slice_eq(suffix, SLICE_LIT("open"))) {
-		listing->open_number = (uint32_t)number;
+		listing->open_number = listing->last_open = (uint32_t)number;
 		return;
 	}
 	ARRAY_RESERVE(files->sealed, files->cap, files->count + 1);
@@ -509,15 +522,20 @@ static enum err load(struct logbook_files *files)
 	}
 	if (!err && listing.open_number)
 		err = load_open(files, listing.open_number, end_ms(&last));
+	else if (!err && files->count == 0 && files->is_expected)
+		err = begin_open(files, 1, clock_wall_ms(files->clock));
 	else if (!err)
 		err = begin_open(files, last.number + 1, end_ms(&last));
-	return err ? err : files->disk->sync_dir(files->disk, files->directory);
+	if (!err && listing.last_open < last.number)
+		err = add_gap(files, "deleted");
+	return err ? err : sync_names(files);
 }
 
 /* Ends each call that began with load. */
 static enum err settle(struct logbook_files *files, enum err err)
 {
 	files->is_loaded = err == ERR_NONE;
+	files->is_expected |= files->is_loaded;
 	return err;
 }
 
@@ -556,7 +574,7 @@ enum err logbook_files_mark(struct logbook_files *files)
 	files->has_begun = true;
 	err = replace_end(files, path_of(files, 0, MARK_SUFFIX), 0, SLICE_NONE);
 	if (!err)
-		err = files->disk->sync_dir(files->disk, files->directory);
+		err = sync_names(files);
 	files->is_marked = !err;
 	return settle(files, err);
 }
@@ -569,7 +587,7 @@ enum err logbook_files_unmark(struct logbook_files *files)
 		return ERR_NONE;
 	files->is_marked = false;
 	err = remove_file(files, 0, MARK_SUFFIX);
-	return err ? err : files->disk->sync_dir(files->disk, files->directory);
+	return err ? err : sync_names(files);
 }
 
 enum err logbook_files_sync(struct logbook_files *files)
@@ -615,11 +633,12 @@ enum err logbook_files_drop(struct logbook_files *files)
 	enum err err = list(&listing);
 
 	files->is_loaded = false;
+	files->is_expected = true;
 	if (!err)
 		err = remove_file(files, 0, MARK_SUFFIX);
 	if (err)
 		return err == ERR_NOTFOUND ? ERR_NONE : err;
-	return files->disk->sync_dir(files->disk, files->directory);
+	return sync_names(files);
 }
 
 enum err logbook_files_seal(struct logbook_files *files, uint32_t *number_r)
@@ -630,7 +649,7 @@ enum err logbook_files_seal(struct logbook_files *files, uint32_t *number_r)
 		err = seal(files);
 	/* Expired segments must not come back. */
 	if (!err)
-		err = files->disk->sync_dir(files->disk, files->directory);
+		err = sync_names(files);
 	*number_r = files->open_number - 1;
 	return settle(files, err);
 }
@@ -646,7 +665,7 @@ enum err logbook_files_rewrite(struct logbook_files *files, uint32_t *number,
 	while (i > 0 && files->sealed[i - 1].number > *number)
 		i--;
 	if (i == 0)
-		err = files->disk->sync_dir(files->disk, files->directory);
+		err = sync_names(files);
 	else
 		err = rebuild(files, i - 1, edit, arg);
 	if (!err)
@@ -665,11 +684,12 @@ struct search {
 	size_t cap;
 };
 
+/* A line can stand for repeats until the full hour. */
 static bool overlaps(const struct logbook_query *query, uint64_t first_ms,
 		     uint64_t last_ms)
 {
 	return first_ms <= last_ms && first_ms <= query->until_ms &&
-	       last_ms >= query->since_ms;
+	       last_ms >= query->since_ms - query->since_ms % HOUR_MS;
 }
 
 static bool is_over(const struct search *search)
@@ -798,6 +818,19 @@ static enum err search_segments(struct search *search)
 	return ERR_NONE;
 }
 
+/* Segments that someone has deleted from between others. */
+static void add_holes(const struct logbook_files *files, struct buf *records)
+{
+	for (size_t i = 0; i < files->count; i++) {
+		struct summary next = summary_at(files, i + 1);
+
+		if (next.number != files->sealed[i].number + 1)
+			logbook_record_add_gap(end_ms(&files->sealed[i]),
+					       next.since_ms, "deleted",
+					       records);
+	}
+}
+
 enum err logbook_files_search(struct logbook_files *files,
 			      const struct logbook_query *query,
 			      struct logbook_page *page)
@@ -816,6 +849,8 @@ enum err logbook_files_search(struct logbook_files *files,
 		page->since_ms = oldest.since_ms;
 		page->has_lost =
 			oldest.after_ms && oldest.after_ms >= query->since_ms;
+		if (page->cursor.segment == UINT32_MAX)
+			add_holes(files, &page->records);
 		err = search_segments(&search);
 	}
 	mem_free(search.found);

@@ -17,6 +17,10 @@ struct logbook_files *logbook_files_new(struct disk *disk, struct clock *clock,
 					const char *path);
 void logbook_files_free(struct logbook_files **filesp);
 
+/* The node has served before, so an empty directory means that lines are lost.
+ */
+void logbook_files_expect(struct logbook_files *files);
+
 /* Takes off `records` what it has written. It does not sync. */
 must_use enum err logbook_files_append(struct logbook_files *files,
 				       struct slice *records);

@@ -8,7 +8,8 @@
 #include "base/buf.h"
 #include "base/text/log_fields.h"
 
-#define LOGBOOK_ERASED "erased" /* stands for a name */
+#define LOGBOOK_ERASED "erased"     /* stands for a name */
+#define LOGBOOK_UNKNOWN "(unknown)" /* for one that may be a password */
 
 enum logbook_class {
 	LOGBOOK_NOT_KEPT,

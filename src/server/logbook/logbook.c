@@ -9,6 +9,8 @@
 #include "base/threads/mutex.h"
 #include "base/time_units.h"
 #include "cluster/access/actor.h"
+#include "cluster/access/domains.h"
+#include "cluster/directory/migration/backends.h"
 #include "io/clock.h"
 #include "io/disk.h"
 #include "node/core/cluster_clock.h"
@@ -34,7 +36,7 @@ static void note_loss(struct logbook_loss *loss, struct logbook_loss more)
 static enum logbook_verdict count_repeat(struct logbook *logbook,
 					 struct slice text, uint64_t now_ms)
 {
-	static const char *const keys[] = { "user", "recipient", "to" };
+	static const char *const keys[] = { "recipient", "user", "to" };
 	struct slice name = SLICE_NONE;
 	struct log_fields fields;
 
@@ -55,7 +57,8 @@ static void buffer_line(struct logbook *logbook, struct slice text,
 	if (verdict == REPEAT_IS_DROPPED)
 		return;
 	if (logbook->waiting.len >= LOGBOOK_BUFFER_MAX ||
-	    (is_access && logbook->access_bytes >= LOGBOOK_BUFFER_MAX / 2)) {
+	    (is_access && verdict != REPEAT_IS_LAST &&
+	     logbook->access_bytes >= LOGBOOK_BUFFER_MAX / 2)) {
 		note_loss(&logbook->overflow,
 			  (struct logbook_loss){ "overload", now_ms, now_ms });
 		return;
@@ -84,8 +87,16 @@ void logbook_take(struct node *node, struct slice line)
 	job_wake(&logbook->job);
 }
 
+static void note_member(struct logbook *logbook, uint64_t node)
+{
+	mutex_lock(&logbook->lock);
+	pack_u32(&logbook->members, (uint32_t)node);
+	mutex_unlock(&logbook->lock);
+	job_wake(&logbook->job);
+}
+
 /* On the applier. A line that waits may have a name that is gone now. */
-static void note_changed_users(void *arg, const struct node_event *event)
+static void note_changes(void *arg, const struct node_event *event)
 {
 	struct logbook *logbook = arg;
 
@@ -93,6 +104,8 @@ static void note_changed_users(void *arg, const struct node_event *event)
 		const struct directory_event *change =
 			&event->directory.events[i];
 
+		if (change->kind == DIRECTORY_EVENT_MEMBER)
+			note_member(logbook, change->id);
 		if (change->kind != DIRECTORY_EVENT_USER)
 			continue;
 		mutex_lock(&logbook->lock);
@@ -212,19 +225,57 @@ static void censor_command(struct batch *batch, struct slice *text)
 	*text = slice_of(batch->edited.text, batch->edited.len);
 }
 
-/* Anyone can try any name, so those without an account count by address. */
-static enum logbook_verdict count_stranger(struct batch *batch,
-					   const struct logbook_record *record)
+/* The subject's domain, if it is one of ours. */
+static struct slice own_domain(const struct batch *batch)
+{
+	struct slice domain = logbook_line_domain(&batch->line);
+
+	return batch->txn && domain.len > 0 && domain.len <= NAMES_USER_MAX &&
+			       domain_is_in_use(batch->txn, domain)
+		       ? domain
+		       : SLICE_NONE;
+}
+
+/* Is it about a name that anyone can have made up? */
+static bool is_of_stranger(const struct batch *batch,
+			   const struct logbook_record *record)
 {
 	const struct logbook_line *line = &batch->line;
+	struct directory_backend backend;
+	enum directory_home home = DIRECTORY_HOME_NONE;
 
 	if (line->class != LOGBOOK_ACCESS || record->subject_id != 0 ||
-	    line->subject != SUBJECT_ACCOUNT || !batch->txn ||
+	    line->subject != SUBJECT_ACCOUNT ||
 	    line->roles[line->subject_field] != FIELD_IS_ACCOUNT ||
 	    slice_eq(line->event, SLICE_LIT("login")))
-		return REPEAT_IS_KEPT;
-	return logbook_repeats_count(&batch->logbook->strangers, &line->fields,
-				     SLICE_NONE, record->time_ms);
+		return false;
+	if (batch->txn && line->name.len <= NAMES_USER_MAX &&
+	    !slice_has(line->name, 0))
+		home = directory_user_home(batch->txn, line->name, &backend);
+	return home != DIRECTORY_HOME_ASSIGNED &&
+	       home != DIRECTORY_HOME_LOCATED;
+}
+
+/* People type their password in the place of the name. */
+static void hide_name(struct batch *batch, struct logbook_record *record,
+		      struct log_event *hidden)
+{
+	struct logbook_line *line = &batch->line;
+	struct slice domain = own_domain(batch);
+	struct buf name = { 0 };
+
+	buf_printf(&name, LOGBOOK_UNKNOWN "%s%.*s", domain.len > 0 ? "@" : "",
+		   SLICE_FMT(domain));
+	for (size_t i = 0; i < line->fields.count; i++)
+		if (logbook_line_has(line, i, "error") &&
+		    slice_contains(line->fields.at[i].value, line->name))
+			line->fields.at[i].key = SLICE_NONE;
+	line->fields.at[line->subject_field].value = buf_slice(&name);
+	log_fields_write(&line->fields, hidden);
+	buf_fini(&name);
+	record->text = slice_of(hidden->text, hidden->len);
+	MUST(logbook_line_read(line, record->text,
+			       (uint8_t)batch->settings->detail_separator));
 }
 
 static void add_record(struct batch *batch, struct logbook_record record,
@@ -232,19 +283,27 @@ static void add_record(struct batch *batch, struct logbook_record record,
 {
 	uint8_t separator = (uint8_t)batch->settings->detail_separator;
 	struct log_event *edited = &batch->edited;
-	enum logbook_verdict verdict;
+	enum logbook_verdict verdict = REPEAT_IS_KEPT;
+	struct log_event hidden;
 
 	if (slice_has_prefix(record.text, SLICE_LIT("event=admin ")))
 		censor_command(batch, &record.text);
 	if (!logbook_line_read(&batch->line, record.text, separator))
 		return;
 	find_accounts(batch, &record);
-	verdict = count_stranger(batch, &record);
+	if (is_of_stranger(batch, &record)) {
+		verdict = logbook_repeats_count(
+			&batch->logbook->strangers, &batch->line.fields,
+			own_domain(batch), record.time_ms);
+		if (log_fields_get(&batch->line.fields, "mech").len > 0)
+			hide_name(batch, &record, &hidden);
+	}
 	if (verdict == REPEAT_IS_DROPPED)
 		return;
 	if (is_last || verdict == REPEAT_IS_LAST) {
 		log_fields_write(&batch->line.fields, edited);
 		log_event_str(edited, "more", "yes");
+		record.flags |= RECORD_HAS_MORE;
 		record.text = slice_of(edited->text, edited->len);
 	}
 	logbook_record_add(&record, &batch->line, separator, &batch->records);
@@ -334,6 +393,31 @@ static enum err write_lines(struct batch *batch, struct slice lines)
 	return err;
 }
 
+/* A node takes its history with it. One that joins replays older removals. */
+static void note_removals(struct logbook *logbook, struct store_txn *txn)
+{
+	const struct node *node = logbook->job.node;
+	struct unpack in = unpack_of(buf_slice(&logbook->unread));
+	uint64_t now_ms = node_time_ms(node);
+	struct directory_member self;
+	struct directory_member other;
+
+	while (in.rest.len > 0 &&
+	       directory_member_find(txn, node->identity.node, &self))
+		if (directory_member_find(txn, unpack_u32(&in), &other) &&
+		    other.state == DIRECTORY_MEMBER_REMOVED &&
+		    other.epoch > self.epoch)
+			note_loss(
+				&logbook->loss,
+				(struct logbook_loss){
+					"node_removed",
+					before_ms(
+						now_ms,
+						node->settings->log_history_ms),
+					now_ms });
+	buf_fini(&logbook->unread);
+}
+
 enum err logbook_flush(struct logbook *logbook)
 {
 	struct batch batch = { .logbook = logbook,
@@ -341,9 +425,16 @@ enum err logbook_flush(struct logbook *logbook)
 	enum err err = ERR_NONE;
 	struct buf lines;
 
-	/* First, so that `changed` has the renames that it shows. */
+	/* Before the transaction, which must show their changes. */
+	mutex_lock(&logbook->lock);
+	buf_add_slice(&logbook->unread, buf_slice(&logbook->members));
+	buf_fini(&logbook->members);
+	mutex_unlock(&logbook->lock);
+	/* Before `changed`, so that this has the renames that it shows. */
 	if (!node_read_begin(logbook->job.node, 0, &batch.txn))
 		batch.txn = NULL;
+	else
+		note_removals(logbook, batch.txn);
 	mutex_lock(&logbook->lock);
 	lines = logbook->waiting;
 	batch.changed = logbook->changed;
@@ -410,9 +501,11 @@ static void init(struct job *job)
 	buf_printf(&path, "%s/history", job->node->settings->data);
 	logbook->files =
 		logbook_files_new(io_disk(), &logbook->clock, buf_cstr(&path));
+	if (!job->node->init && !job->node->join)
+		logbook_files_expect(logbook->files);
 	logbook->thread = io_pool_new("history", 1);
 	node_subscribe(&job->node->events, NODE_EVENT_DIRECTORY_APPLIED,
-		       note_changed_users, logbook);
+		       note_changes, logbook);
 	buf_fini(&path);
 }
 
@@ -434,12 +527,15 @@ static void fini(struct job *job)
 	struct logbook *logbook = job->state;
 
 	io_pool_free(&logbook->thread);
-	if (logbook->waiting.len > 0 || logbook->loss.reason)
+	if (logbook->waiting.len > 0 || logbook->members.len > 0 ||
+	    logbook->loss.reason)
 		(void)logbook_flush(logbook);
 	if (logbook_files_sync(logbook->files) || logbook->loss.reason ||
 	    logbook_files_unmark(logbook->files))
 		LOG_WARN("the last lines of the history may be lost");
 	logbook_files_free(&logbook->files);
+	buf_fini(&logbook->members);
+	buf_fini(&logbook->unread);
 	mutex_fini(&logbook->lock);
 }
 

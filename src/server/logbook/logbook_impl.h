@@ -28,6 +28,7 @@ struct logbook {
 	struct buf waiting; /* u64 time, u8 is the last repeat, bytes line */
 	size_t access_bytes;
 	struct buf changed; /* users, while lines wait: u64 id, bytes name */
+	struct buf members; /* that have changed: u32 node */
 	struct logbook_loss overflow;
 	struct logbook_repeats repeats;
 
@@ -35,6 +36,7 @@ struct logbook {
 	struct clock clock;
 	struct logbook_files *files;
 	struct logbook_repeats strangers; /* names without an account */
+	struct buf unread; /* `members` whose rows were not read yet */
 	struct logbook_loss loss;
 	uint64_t retry_ms; /* monotonic; no write is tried before */
 	bool is_dropped;   /* the history is off, and has no files */

@@ -6,6 +6,7 @@
 #include "base/digest.h"
 #include "base/panic.h"
 #include "base/text/idn.h"
+#include "base/time_units.h"
 #include "cluster/directory/accounts/user_lookup.h"
 
 static uint32_t hash(enum logbook_key_kind kind, struct slice text)
@@ -36,6 +37,13 @@ uint32_t logbook_key_of_id(uint64_t id)
 	for (size_t i = 0; i < sizeof(id); i++)
 		bytes[i] = (uint8_t)(id >> 8 * i);
 	return hash(KEY_OF_ID, slice_of(bytes, sizeof(bytes)));
+}
+
+uint32_t logbook_key_of_any(enum logbook_role role)
+{
+	uint8_t byte = (uint8_t)role;
+
+	return hash(KEY_OF_ANY, slice_of(&byte, 1));
 }
 
 static bool has_key(struct slice keys, uint32_t key)
@@ -132,8 +140,14 @@ void logbook_record_add(const struct logbook_record *record,
 		if (id)
 			add_key(&keys, logbook_key_of_id(id));
 	}
-	for (size_t i = 0; i < line->fields.count; i++)
+	for (size_t i = 0; i < line->fields.count; i++) {
 		add_field_keys(line, i, separator, &keys);
+		if (!logbook_record_varies(record, line, i))
+			continue;
+		add_key(&keys, logbook_key_of_any(line->roles[i]));
+		if (i == line->subject_field)
+			add_key(&keys, logbook_key_of_any(FIELD_IS_ACCOUNT));
+	}
 	keyed.keys = buf_slice(&keys);
 	encode(&keyed, out);
 	buf_fini(&keys);
@@ -193,19 +207,46 @@ void logbook_record_ids(const struct logbook_record *record,
 				   : 0;
 }
 
+bool logbook_record_varies(const struct logbook_record *record,
+			   const struct logbook_line *line, size_t i)
+{
+	if (!(record->flags & RECORD_HAS_MORE))
+		return false;
+	if (line->subject != SUBJECT_NONE && i == line->subject_field)
+		return record->subject_id == 0;
+	return line->roles[i] == FIELD_IS_ADDRESS ||
+	       line->roles[i] == FIELD_IS_FOLDER ||
+	       line->roles[i] == FIELD_IS_MESSAGE_ID;
+}
+
+uint64_t logbook_record_end_ms(const struct logbook_record *record)
+{
+	return record->flags & RECORD_HAS_MORE
+		       ? (record->time_ms / HOUR_MS + 1) * HOUR_MS - 1
+		       : record->time_ms;
+}
+
+unsigned logbook_query_needs(const struct logbook_query *query)
+{
+	unsigned needed = 0;
+
+	for (size_t i = 0; i < query->count; i++)
+		needed |= query->keys[i].condition;
+	return needed;
+}
+
 bool logbook_query_matches(const struct logbook_query *query,
 			   const struct logbook_record *record)
 {
-	unsigned needed = 0;
 	unsigned met = 0;
 
-	if (record->text.len == 0 || record->time_ms < query->since_ms ||
+	if (record->text.len == 0 ||
+	    logbook_record_end_ms(record) < query->since_ms ||
 	    record->time_ms - record->span_ms > query->until_ms)
 		return false;
-	for (size_t i = 0; i < query->count; i++) {
-		needed |= query->keys[i].condition;
+	for (size_t i = 0; i < query->count; i++)
 		if (has_key(record->keys, query->keys[i].key))
 			met |= query->keys[i].condition;
-	}
-	return met == needed || (record->flags & RECORD_IS_GAP);
+	return met == logbook_query_needs(query) ||
+	       (record->flags & RECORD_IS_GAP);
 }

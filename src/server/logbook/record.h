@@ -22,6 +22,8 @@ enum logbook_flag {
 	/* As of the time of the line. */
 	RECORD_SUBJECT_IS_PRIVILEGED = 1 << 1,
 	RECORD_ACTOR_IS_PRIVILEGED = 1 << 2,
+	/* It also stands for its repeats until the full hour (repeats.h). */
+	RECORD_HAS_MORE = 1 << 3,
 };
 
 /* The numbers are part of the stored hashes. */
@@ -32,6 +34,7 @@ enum logbook_key_kind {
 	KEY_OF_MESSAGE_ID = 4,
 	KEY_OF_FOLDER = 5,
 	KEY_OF_DOMAIN = 6,
+	KEY_OF_ANY = 7, /* value in a role; see logbook_record_varies */
 };
 
 struct logbook_record {
@@ -58,9 +61,10 @@ struct logbook_query {
 	} keys[LOGBOOK_QUERY_KEYS_MAX];
 };
 
-/* All spellings of a name or a domain have one key. Not for KEY_OF_ID. */
+/* All spellings of a name or a domain have one key. For kinds with a text. */
 uint32_t logbook_key(enum logbook_key_kind kind, struct slice text);
 uint32_t logbook_key_of_id(uint64_t id);
+uint32_t logbook_key_of_any(enum logbook_role role);
 
 /* Appends the record, with the keys of `line`, which has read its text. */
 void logbook_record_add(const struct logbook_record *record,
@@ -78,6 +82,16 @@ must_use bool logbook_record_next(struct slice *records,
 /* Sets `ids_r[i]` for each field of the line: 0 unless it has an account. */
 void logbook_record_ids(const struct logbook_record *record,
 			const struct logbook_line *line, uint64_t *ids_r);
+
+/* May the repeats that it stands for have any value in field `i`? */
+bool logbook_record_varies(const struct logbook_record *record,
+			   const struct logbook_line *line, size_t i);
+
+/* The time of the last line that it may stand for. */
+uint64_t logbook_record_end_ms(const struct logbook_record *record);
+
+/* The bits of its conditions. */
+unsigned logbook_query_needs(const struct logbook_query *query);
 
 bool logbook_query_matches(const struct logbook_query *query,
 			   const struct logbook_record *record);

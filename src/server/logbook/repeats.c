@@ -22,6 +22,18 @@ static struct slice network_of(struct slice ip)
 	return ip;
 }
 
+static uint8_t shape_of(const struct log_fields *fields)
+{
+	static const char *const keys[] = { "user",      "recipient", "to",
+					    "sender",    "from",      "mailbox",
+					    "message_id" };
+	unsigned shape = 0;
+
+	for (size_t i = 0; i < ARRAY_LEN(keys); i++)
+		shape = shape << 1 | (log_fields_get(fields, keys[i]).len > 0);
+	return (uint8_t)shape;
+}
+
 static unsigned count_of(const struct logbook_repeat *slot, uint16_t hour)
 {
 	return slot->hour == hour ? slot->count : 0;
@@ -31,10 +43,17 @@ enum logbook_verdict logbook_repeats_count(struct logbook_repeats *repeats,
 					   const struct log_fields *fields,
 					   struct slice name, uint64_t time_ms)
 {
-	const struct slice pieces[] = {
-		fields->at[0].value, SLICE_LIT(" "), name, SLICE_LIT(" "),
-		network_of(log_fields_get(fields, "ip"))
-	};
+	const uint8_t shape = shape_of(fields);
+	const struct slice pieces[] = { fields->at[0].value,
+					slice_of(&shape, 1),
+					name,
+					SLICE_LIT(" "),
+					log_fields_get(fields, "by"),
+					SLICE_LIT(" "),
+					log_fields_get(fields, "for"),
+					SLICE_LIT(" "),
+					network_of(
+						log_fields_get(fields, "ip")) };
 	uint64_t hash = xxh3_pieces(pieces, ARRAY_LEN(pieces));
 	struct logbook_repeat fresh = { (uint32_t)(hash >> 32),
 					(uint16_t)(time_ms / HOUR_MS), 0 };

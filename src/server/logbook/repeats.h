@@ -24,7 +24,10 @@ enum logbook_verdict {
 	REPEAT_IS_DROPPED,
 };
 
-/* Lines are equal if their event, `name`, and address or IPv6 /64 are. */
+/*
+ * Lines are equal if their event, `name`, actors, and address or IPv6 /64 are,
+ * and they have the same kinds of fields to search by.
+ */
 enum logbook_verdict logbook_repeats_count(struct logbook_repeats *repeats,
 					   const struct log_fields *fields,
 					   struct slice name, uint64_t time_ms);

@@ -48,13 +48,19 @@ bool logbook_find_account(const struct settings *settings,
 	return find_in_successor(settings, txn, name, user_r);
 }
 
-/* Was a time named that is past keeping? "--since 30d" is a moment past. */
-static bool names_expired_time(const struct logbook_query *query,
-			       uint64_t oldest_ms)
+/*
+ * Leaves out what is past keeping, and returns whether such a time was named.
+ * "--since 30d" is a moment past, and the files know whether they have that.
+ */
+static bool cut_range(struct logbook_query *query, uint64_t oldest_ms)
 {
 	uint64_t named_ms = query->since_ms ? query->since_ms : query->until_ms;
+	bool has_expired =
+		named_ms < oldest_ms - min_u64(oldest_ms, CLOCKS_APART_MS);
 
-	return named_ms < oldest_ms - min_u64(oldest_ms, CLOCKS_APART_MS);
+	if (query->since_ms == 0 || has_expired)
+		query->since_ms = oldest_ms;
+	return has_expired || query->until_ms < oldest_ms;
 }
 
 static enum err read_page(struct logbook *logbook,
@@ -66,7 +72,7 @@ static enum err read_page(struct logbook *logbook,
 	const struct logbook_loss *loss = &logbook->loss;
 	struct logbook_page *page = &search->page;
 	bool is_first = page->cursor.segment == UINT32_MAX;
-	bool has_expired = names_expired_time(&search->query, oldest_ms);
+	bool has_expired = cut_range(&search->query, oldest_ms);
 	enum err err;
 
 	if (is_first)
@@ -76,7 +82,6 @@ static enum err read_page(struct logbook *logbook,
 	if (is_first && loss->reason)
 		logbook_record_add_gap(loss->since_ms, loss->until_ms,
 				       loss->reason, &page->records);
-	search->query.since_ms = max_u64(search->query.since_ms, oldest_ms);
 	page->time_max_ms = LOGBOOK_PAGE_MS;
 	err = logbook_files_search(logbook->files, &search->query, page);
 	page->since_ms = max_u64(page->since_ms, oldest_ms);

@@ -21,7 +21,7 @@ static const struct segment_frame empty_frame = { .first_ms = UINT64_MAX };
 
 /* ---- the head ---- */
 
-size_t segment_head_size(uint32_t count)
+static size_t segment_head_size(uint32_t count)
 {
 	return strlen(MAGIC) + 2 * sizeof(uint64_t) + sizeof(count) +
 	       (size_t)count * FRAME_ENTRY_BYTES + CHECKSUM_BYTES;

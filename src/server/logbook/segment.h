@@ -46,7 +46,6 @@ struct segment_bits {
 };
 
 void segment_head_add(const struct segment_head *head, struct buf *out);
-size_t segment_head_size(uint32_t count);
 
 /* `file` begins with it. False: it is damaged. */
 must_use bool segment_head_read(struct slice file, struct segment_head *head_r);

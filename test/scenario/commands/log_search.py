@@ -3,6 +3,7 @@
 
 import json
 import shutil
+import time
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
@@ -193,9 +194,21 @@ def a_flood_hides_nothing_and_long_results_say_so() -> None:
             for number in range(20):
                 imap.pipeline(["SELECT nothing"] * 200)
                 assert set(send(node, letter(f"m{number}"), *users)) == {"250"}
-        rows = search(node, "--event", "refused")
+        rows = node.try_ctl("log", "search", "--event", "refused")[1]["events"]
         assert 100 <= len(rows) <= 200, len(rows)  # the hour may have turned
-        assert "yes" in values(rows, "more")
+        [*_, last] = (row for row in rows if "more" in row["fields"])
+        assert "repeats" in shortfall(node, "--user", JANE)
+        assert search(node, "--user", users[0])
+        assert search(node, "--user", JANE, "--event", "login")
+        assert search(node, "--message-id", "m1@example.net")
+        status, result = node.try_ctl(
+            "log", "search", "--event", "refused", "--since",
+            time.strftime("%F %T", time.localtime(last["time_ms"] // 1000 + 1)))
+        assert status == 1 or last["time_ms"] % 3600000 >= 3599000, result
+        assert not search(node, "--address", "last@example.net")
+        for sender in 201 * ["eve@example.net"] + ["last@example.net"]:
+            assert send(node, letter("r"), JOHN, sender=sender) != ["250"]
+        assert "repeats" in shortfall(node, "--address", "last@example.net")
         assert "newest 1000" in shortfall(node, "--event", "delivery")
         rows = search(node, "--event", "delivery", "--limit", "5000")
         assert len({(row["user"], row["fields"]["uid"])
@@ -216,19 +229,111 @@ def the_history_expires_and_can_be_turned_off() -> None:
             assert "has not kept" in shortfall(node, option, "31d")
         shutil.rmtree(folder)
         deliver(node, "first")
-        assert search(node, "--event", "delivery")
+        status, result = node.try_ctl("log", "search", "--event", "delivery")
+        assert status == 1 and result["events"], result
         reconfigure(node, '"30d"', '"1s"')
-        until(lambda: not search(node, "--event", "delivery"))
+        until(lambda: (done := node.try_ctl(
+            "log", "search", "--event", "delivery"))[0] == 0
+              and not done[1]["events"])
         until(lambda: node.run_ctl("log", "search") and not any(
             path.name.startswith("00000001") for path in folder.iterdir()))
+        assert "has not kept" in shortfall(node, "--since", "5m")
         reconfigure(node, '"1s"', '"0s"')
         assert "keeps no history" in shortfall(node)
         assert not list(folder.iterdir())
         reconfigure(node, '"0s";', '"1d"; log_mail_changes = false;')
         deliver(node, "second")
-        result = node.ctl("log", "search", "--event", "delivery")
-        assert len(result["events"]) == 1, result
-        assert "log_mail_changes" in result["warning"], result
+        status, result = node.try_ctl("log", "search", "--event", "delivery")
+        assert status == 1 and len(result["events"]) == 1, result
+        assert "has not kept" in shortfall(node, "--event", "delivery")
+        assert "log_mail_changes" in shortfall(node, "--event", "move")
+
+
+@test
+def a_history_that_was_deleted_is_missed() -> None:
+    with murder.Node() as node:
+        folder = Path(node.data, "history")
+        for name in "a", "b", "c":  # an erasure ends a segment
+            count = len(list(folder.glob("*.seg")))
+            node.user(name)
+            node.ctl("user", "erase", name, "--yes")
+            until(lambda: len(list(folder.glob("*.seg"))) > count)
+        node.stop()
+        shutil.copytree(folder, node.folder + "/whole")
+        for pattern in "00000001.*", "00000002.*", "*.open", "*", "none":
+            shutil.rmtree(folder)
+            shutil.copytree(node.folder + "/whole", folder)
+            for path in folder.glob(pattern):
+                path.unlink()
+            node.start()
+            done = node.run_ctl("log", "search", "--user", JANE)
+            assert done.returncode == (pattern != "none"), (pattern, done)
+            node.stop()
+        node.start()
+
+
+@test
+def the_history_of_a_removed_node_is_missed() -> None:
+    with cluster.Cluster(1) as nodes:
+        frontend = nodes.add_frontend()
+        nodes.user(JANE)
+        deliver(frontend, "first")
+        assert search(nodes[0], "--event", "delivery")
+        frontend.kill()
+        nodes[0].ctl("node", "remove", frontend.name)
+        until(lambda: "gaps" in shortfall(nodes[0], "--event", "delivery"))
+        later = nodes.add_frontend()
+        _, result = later.try_ctl("log", "search", "--event", "delivery")
+        assert [(row["node"], row["fields"]["reason"])
+                for row in result["events"]] == [("n1", "node_removed")], result
+
+
+@test
+def dropped_refusals_of_strangers_are_missed_in_their_domain() -> None:
+    login = 'plain_without_tls = true; delay = "0s"; failures_per_address = 0;'
+    with with_api(murder.Node(login=login)) as node:
+        tokens = []
+        for user in JANE, BOB:
+            domain = user.split("@")[1]
+            node.ctl("domain", "add", domain)
+            node.user(user)
+            tokens.append(Api(node, new_token(node, domain[0], "--domain",
+                                              domain, "--allow", "helpdesk")))
+        for number in range(202):  # the hour may turn
+            with Imap(node.imap_port) as imap:
+                imap.login(f"n{number}@a.test", "wrong")
+        assert [token.ok("GET", "/log?limit=1000").get("complete", True)
+                for token in tokens] == [False, True]
+        assert search(node, "--user", JANE)
+        assert "repeats" in shortfall(node, "--event", "login_failed,refused")
+
+
+@test
+def the_history_has_no_text_of_mail_and_no_password() -> None:
+    scripts = ('fileinto "${1}";', 'redirect "${1}";', 'error "${1}";',
+               'error "\\"${1}${1}${1}${1}${1}${1}${1}${1}${1}";',
+               'notify "mailto:${1}";')
+    with murder.Node() as node:
+        node.user(JANE)
+        path = Path(node.folder, "script")
+        for number, script in enumerate(scripts):
+            path.write_text(
+                'require ["fileinto", "variables", "ihave", "enotify"];'
+                f'if header :matches "Subject" "*" {{ {script} }}')
+            node.ctl("sieve", "put", JANE, "main", str(path), "--activate")
+            text = b'Subject: tumour "tumour" <tumour> tumour %d\r\n\r\n'
+            assert send(node, text % number, JANE) == ["250"]
+        rows = search(node, "--event", "sieve_error")
+        assert len(rows) == len(scripts), rows
+        assert "the folder '...' " in values(rows, "reason")[0], rows
+        for name in "tumour", "p@tumour", "tumour@a.test", JANE:
+            with Imap(node.imap_port) as imap:
+                imap.login(name, "wrong")
+        assert values(search(node, "--event", "login_failed"), "user") == [
+            "(unknown)", "(unknown)", "(unknown)@a.test", JANE]
+        assert "tumour" not in json.dumps(search(node))
+        assert "(unknown)" in node.ctl("log", "search", "--user",
+                                       "nobody")["warning"]
 
 
 @test

@@ -15,7 +15,7 @@ Test(extensions, ihave)
 			 "'phase' 'during' { discard; } }");
 	GIVES("error: unknown command 'x'|keep",
 	      "require 'ihave'; if not ihave 'x' { discard; x; }");
-	GIVES("error: the script reports: no|keep",
+	GIVES("error: the script reports: 'no'|keep",
 	      "require 'ihave'; discard; error 'no';");
 }
 
@@ -50,7 +50,7 @@ Test(extensions, editheader)
 	cr_expect(slice_eq(
 		trial.result.actions[1].header,
 		SLICE_LIT("Received: r\r\nA: 1\r\nB: b  C: c\r\n\r\n")));
-	GIVES("error: the script reports: x|keep",
+	GIVES("error: the script reports: 'x'|keep",
 	      "require ['editheader', 'ihave']; addheader 'B' 'b'; keep; error "
 	      "'x';");
 }

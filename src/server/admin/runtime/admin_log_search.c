@@ -14,6 +14,7 @@
 #include "server/admin/admin_list.h"
 #include "server/admin/runtime/log_conditions.h"
 #include "server/admin/runtime/survey.h"
+#include "server/logbook/logbook.h"
 #include "server/logbook/search.h"
 
 #define ROWS_DEFAULT 1000
@@ -113,7 +114,8 @@ struct search {
 	size_t limit;
 	struct logbook_line line;
 	struct event_rows rows;
-	bool cannot_judge; /* the directory could not be read */
+	bool cannot_judge;   /* the directory could not be read */
+	uint64_t repeats_ms; /* until which some were dropped; 0: none */
 
 	size_t sent;
 	uint64_t gaps;
@@ -163,15 +165,24 @@ static void take_records(struct search *search, json_t *node,
 	struct logbook_record record;
 
 	viewer.user_id = search->conditions.user_id;
-	while (logbook_record_next(&records, &record))
-		if (logbook_line_read(
+	while (logbook_record_next(&records, &record)) {
+		unsigned match;
+
+		if (!logbook_line_read(
 			    line, record.text,
-			    (uint8_t)viewer.settings->detail_separator) &&
-		    event_censor_record(&viewer, &record, line) &&
-		    log_conditions_hold(&search->conditions, viewer.settings,
-					&record, line))
+			    (uint8_t)viewer.settings->detail_separator) ||
+		    !event_censor_record(&viewer, &record, line))
+			continue;
+		match = log_conditions_test(&search->conditions,
+					    viewer.settings, &record, line);
+		if (match & LOG_MATCH_LINE)
 			event_rows_add(&search->rows, record.time_ms, node,
 				       &line->fields);
+		if (match & LOG_MATCH_REPEATS)
+			search->repeats_ms =
+				max_u64(search->repeats_ms,
+					logbook_record_end_ms(&record));
+	}
 	if (search->rows.count > search->limit + search->limit / 8)
 		drop_old_rows(search);
 }
@@ -267,6 +278,10 @@ static const char *why_partial(const struct search *search,
 		return "keeps no history (log_history)";
 	if (history->state != HISTORY_READ)
 		return "cannot read its history";
+	if (history->omits_changes &&
+	    log_conditions_cover_changes(&search->conditions))
+		return "keeps no expunges and moves of clients "
+		       "(log_mail_changes)";
 	return history->has_lost && history->since_ms >
 					    search->conditions.query.since_ms
 		       ? "has not kept the oldest lines of this period"
@@ -293,9 +308,6 @@ static json_t *describe_members(struct admin_call *call, uint64_t *since_ms_r)
 			why != NULL, "%s%s %s", is_named ? "node " : "a node",
 			is_named ? json_string_value(member->name) : "",
 			why ? why : "");
-		if (history->omits_changes)
-			admin_warn(call, "log_mail_changes is off, so clients' "
-					 "expunges and moves are not kept");
 		if (member->is_missing || history->state != HISTORY_READ)
 			continue;
 		*since_ms_r = max_u64(*since_ms_r, history->since_ms);
@@ -320,6 +332,14 @@ static void report(struct admin_call *call)
 	nodes = describe_members(call, &since_ms);
 	admin_shortfall(call, "incomplete", search->gaps,
 			"the history has gaps in this period");
+	admin_shortfall(call, "incomplete",
+			search->repeats_ms > search->conditions.query.since_ms,
+			"lines may be missing, as only %d repeats of a login "
+			"or refusal are kept in an hour",
+			LOGBOOK_REPEATS_MAX);
+	if (search->conditions.user.len > 0 && !search->conditions.user_id)
+		admin_warn(call, "failed logins of a name without an account "
+				 "are kept as user=" LOGBOOK_UNKNOWN);
 	admin_shortfall(
 		call, "incomplete",
 		is_truncated && !json_object_get(call->args, "limit"),

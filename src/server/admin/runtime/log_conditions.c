@@ -211,6 +211,31 @@ static void add_domain(struct admin_call *call, struct logbook_query *query)
 		query->count = before;
 }
 
+/* What a dropped repeat may meet with another value in this role. */
+static unsigned met_by_any(const struct log_conditions *conditions,
+			   enum logbook_role role)
+{
+	if (role == FIELD_IS_ACCOUNT)
+		return conditions->user_id == 0 ? BY_USER : 0;
+	if (role == FIELD_IS_ADDRESS)
+		return BY_ADDRESS;
+	if (role == FIELD_IS_FOLDER)
+		return conditions->uid == 0 ? BY_FOLDER : 0;
+	return role == FIELD_IS_MESSAGE_ID ? BY_MESSAGE_ID : 0;
+}
+
+static void add_keys_of_any(struct log_conditions *conditions)
+{
+	for (enum logbook_role role = FIELD_IS_ACCOUNT; role <= FIELD_IS_FOLDER;
+	     role++) {
+		unsigned met = met_by_any(conditions, role);
+
+		if (met & logbook_query_needs(&conditions->query))
+			add_key(&conditions->query, met,
+				logbook_key_of_any(role));
+	}
+}
+
 /* An empty one would match every line. */
 static bool check_texts(struct admin_call *call)
 {
@@ -256,10 +281,23 @@ bool log_conditions_read(struct admin_call *call,
 	if (id.len > 0)
 		add_key(query, BY_MESSAGE_ID,
 			logbook_key(KEY_OF_MESSAGE_ID, id));
+	add_keys_of_any(conditions);
 	/* A user's lines may have another domain, from before a rename. */
 	if (admin_within(call).len > 0 && conditions->user.len == 0)
 		add_domain(call, query);
 	return true;
+}
+
+bool log_conditions_cover_changes(const struct log_conditions *conditions)
+{
+	struct slice rest = conditions->events;
+	bool covers = rest.len == 0;
+
+	while (rest.len > 0)
+		covers |= slice_has_word(SLICE_LIT("expunge move"),
+					 slice_cut(&rest, ','));
+	return covers && !(logbook_query_needs(&conditions->query) &
+			   (BY_ADDRESS | BY_MESSAGE_ID));
 }
 
 /* ---- testing a line ---- */
@@ -358,20 +396,22 @@ static unsigned test_field(const struct log_conditions *wanted,
 	return 0;
 }
 
-bool log_conditions_hold(const struct log_conditions *conditions,
-			 const struct settings *settings,
-			 const struct logbook_record *record,
-			 const struct logbook_line *line)
+unsigned log_conditions_test(const struct log_conditions *conditions,
+			     const struct settings *settings,
+			     const struct logbook_record *record,
+			     const struct logbook_line *line)
 {
 	const struct logbook_query *query = &conditions->query;
 	struct slice events = conditions->events;
 	uint64_t ids[LOG_FIELDS_MAX];
+	unsigned needed = logbook_query_needs(query);
 	unsigned met = BY_DOMAIN;
+	unsigned any = 0;
 
 	if (!logbook_query_matches(query, record))
-		return false;
+		return 0;
 	if (record->flags & RECORD_IS_GAP)
-		return true;
+		return LOG_MATCH_LINE;
 	while (events.len > 0)
 		if (slice_eq(slice_cut(&events, ','), line->event))
 			met |= BY_EVENT;
@@ -381,12 +421,20 @@ bool log_conditions_hold(const struct log_conditions *conditions,
 	     is_wanted(conditions, settings, BY_USER, line->name)))
 		met |= BY_USER;
 	logbook_record_ids(record, line, ids);
-	for (size_t i = 0; i < line->fields.count; i++)
-		if (line->fields.at[i].key.len > 0)
-			met |= test_field(conditions, settings, line, i,
-					  ids[i]);
-	for (size_t i = 0; i < query->count; i++)
-		if (!(met & query->keys[i].condition))
-			return false;
-	return true;
+	for (size_t i = 0; i < line->fields.count; i++) {
+		if (line->fields.at[i].key.len == 0)
+			continue;
+		met |= test_field(conditions, settings, line, i, ids[i]);
+		if (!logbook_record_varies(record, line, i))
+			continue;
+		any |= met_by_any(conditions, line->roles[i]);
+		if (i == line->subject_field)
+			any |= met_by_any(conditions, FIELD_IS_ACCOUNT);
+	}
+	if (needed & ~(met | any))
+		return 0;
+	return (record->flags & RECORD_HAS_MORE ? LOG_MATCH_REPEATS : 0) |
+	       (record->time_ms >= query->since_ms && !(needed & ~met)
+			? LOG_MATCH_LINE
+			: 0);
 }

@@ -31,9 +31,19 @@ struct log_conditions {
 must_use bool log_conditions_read(struct admin_call *call,
 				  struct log_conditions *conditions);
 
-bool log_conditions_hold(const struct log_conditions *conditions,
-			 const struct settings *settings,
-			 const struct logbook_record *record,
-			 const struct logbook_line *line);
+/* Can a client's expunge or move meet them? */
+bool log_conditions_cover_changes(const struct log_conditions *conditions);
+
+enum log_match {
+	LOG_MATCH_LINE = 1 << 0,
+	LOG_MATCH_REPEATS = 1
+			    << 1, /* which were dropped, and may have matched */
+};
+
+/* Bits of enum log_match. */
+unsigned log_conditions_test(const struct log_conditions *conditions,
+			     const struct settings *settings,
+			     const struct logbook_record *record,
+			     const struct logbook_line *line);
 
 #endif

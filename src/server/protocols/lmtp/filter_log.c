@@ -23,15 +23,20 @@ static void begin(const struct logging *l, const char *name,
 	log_event_text(event_r, "user", l->filing->run.user);
 }
 
-/* `rule` may be NULL. */
-static void end(const struct logging *l, struct log_event *event,
-		const struct sieve_action *rule, enum log_level level)
+static void add_message(const struct logging *l, struct log_event *event)
 {
 	log_event_text(event, "message_id", l->ask->message_id);
 	log_event_text(event, "sender", l->ask->mail_from);
+}
+
+/* `rule` may be NULL. */
+static void end(const struct logging *l, struct log_event *event,
+		const struct sieve_action *rule)
+{
+	add_message(l, event);
 	if (rule)
 		deliver_log_rule(event, rule->script, rule->line);
-	log_event_write(event, level);
+	log_event_write(event, LOG_LEVEL_INFO);
 }
 
 /* With `skipped`, the action has had no effect for that reason. */
@@ -49,7 +54,7 @@ static void log_action(const struct logging *l, enum sieve_count action,
 		log_event_str(&event, "skipped", skipped);
 	else
 		sieve_count(l->link->loop->node, action);
-	end(l, &event, rule, LOG_LEVEL_INFO);
+	end(l, &event, rule);
 }
 
 static void log_forward(const struct logging *l)
@@ -58,7 +63,7 @@ static void log_forward(const struct logging *l)
 
 	begin(l, "forward_queued", &event);
 	sender_log_recipient(&event, &l->filing->outcome.sends[0].mail);
-	end(l, &event, NULL, LOG_LEVEL_INFO);
+	end(l, &event, NULL);
 }
 
 static void log_copy(const struct logging *l, size_t i)
@@ -119,28 +124,54 @@ static void log_sends(const struct logging *l)
 		log_action(l, SIEVE_COUNT_VACATION, NULL, SLICE_NONE, no_reply);
 }
 
-/* Double quotes would be escaped, which is hard to read. */
-static void add_reason(struct log_event *event, const char *reason)
+/* What a reason quotes may come from the message, and may have quotes. */
+static void hide_quoted(struct slice reason, struct buf *out)
 {
-	struct buf text = { 0 };
+	size_t first = slice_find(reason, '"');
+	size_t end = reason.len;
+	/* A text that was cut has lost its closing quote. */
+	bool is_whole = reason.len < SIEVE_ERROR_MAX - sizeof("\U0010ffff");
 
-	for (; *reason; reason++)
-		buf_add_octet(&text, *reason == '"' ? '\'' : (uint8_t)*reason);
-	log_event_text(event, "reason", buf_slice(&text));
-	buf_fini(&text);
+	buf_add_slice(out, slice_first(reason, first));
+	if (first == reason.len)
+		return;
+	while (is_whole && reason.data[end - 1] != '"')
+		end--;
+	buf_add_str(out, "\"...\"");
+	buf_add_slice(out, slice_from(reason, end));
 }
 
+/* Double quotes would be escaped, which is hard to read. */
+static void describe_problem(const struct logging *l,
+			     const struct filing_problem *problem,
+			     struct buf *reason, struct log_event *event_r)
+{
+	for (size_t i = 0; i < reason->len; i++)
+		if (reason->data[i] == '"')
+			reason->data[i] = '\'';
+	begin(l, "sieve_error", event_r);
+	log_event_text(event_r, "script", problem->script);
+	log_event_number(event_r, "line", problem->line);
+	log_event_text(event_r, "reason", buf_slice(reason));
+	add_message(l, event_r);
+	buf_fini(reason);
+}
+
+/* The history and traces are for the help desk, which may not read mail. */
 static void log_problems(const struct logging *l)
 {
 	for (size_t i = 0; i < l->filing->problem_count; i++) {
 		const struct filing_problem *problem = &l->filing->problems[i];
+		struct buf hidden = { 0 };
+		struct buf whole = { 0 };
 		struct log_event event;
 
-		begin(l, "sieve_error", &event);
-		log_event_text(&event, "script", problem->script);
-		log_event_number(&event, "line", problem->line);
-		add_reason(&event, problem->reason);
-		end(l, &event, NULL, LOG_LEVEL_WARN);
+		hide_quoted(slice_str(problem->reason), &hidden);
+		describe_problem(l, problem, &hidden, &event);
+		log_event_tap(&event);
+		buf_add_str(&whole, problem->reason);
+		describe_problem(l, problem, &whole, &event);
+		LOG_WARN("%s", event.text);
 		sieve_count(l->link->loop->node, SIEVE_COUNT_ERROR);
 	}
 }

@@ -103,7 +103,7 @@ const origin = ({ fields: { proto, ip } }) =>
 // ---- the history ----
 
 const eventsCard = (found) => card(count(found.items.length, "event"), null,
-  shortfallNote(found), found.warning && note("users' deletions and moves are not recorded"),
+  shortfallNote(found), found.warning && note("failed logins of unknown names are not kept by name"),
   found.items.length === 0 ? !found.shortfall && empty("Nothing matches.") : table([
     ["What happened", (one) => [text(describe(one)), remarks(one)]],
     ["When", (one) => time(one.time_ms), "tight"],
