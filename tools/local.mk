@@ -1,7 +1,7 @@
 # `make pgo` builds murderd and murderctl with profile-guided optimisation: once
 # with counters, which tools/train fills, and then again with the counts.
 
-EXTRA_DIST += tools/train
+EXTRA_DIST += tools/train tools/smtp-sink
 
 PGO_DIR = $(abs_builddir)/pgo-data
 PGO_INPUTS = Makefile $(srcdir)/src $(srcdir)/tools/train

@@ -11,11 +11,13 @@ import os
 import re
 import shutil
 import signal
+import smtplib
 import subprocess
 import tempfile
 from pathlib import Path
 
 import murder
+from polling import until
 
 test = murder.Tests()
 
@@ -77,6 +79,18 @@ class Copy:
                     found.add(int(path.split("/")[2]))
         return found
 
+    def send_reply(self):
+        """A vacation reply leaves by the relay, which is probed."""
+        assert b"probe" not in self.shell("cat run/n1.conf")
+        self.shell("build/murderctl --socket run/n1/admin.sock "
+                   "vacation set jane Away")
+        port = int(self.env["QUICKSTART_LMTP"])
+        with smtplib.LMTP("127.0.0.2", port) as lmtp:
+            lmtp.sendmail("a@example.net", "jane@localhost",
+                          "To: jane@localhost\nSubject: Hello\n\nHello\n")
+        sent = Path(self.folder, "run/outgoing.mbox")
+        until(lambda: sent.exists() and b"Away" in sent.read_bytes())
+
     def daemons(self):
         return self.processes(but=b"murder-sandbox")
 
@@ -90,6 +104,7 @@ def copy():
         finally:
             for pid in tree.daemons():
                 os.kill(pid, signal.SIGKILL)
+            tree.shell("./quickstart stop")  # the SMTP sink
 
 
 def told(text, what):
@@ -125,6 +140,7 @@ def a_clone_becomes_a_cluster_in_one_command():
             "curl --noproxy '*' -f --json "
             """'{"user": "admin", "password": "letmein"}' """
             + page.replace("/admin", "/api/v1/login"))
+        tree.send_reply()
         first = tree.daemons()
         assert len(first) == len(NODES), first
 
@@ -136,6 +152,7 @@ def a_clone_becomes_a_cluster_in_one_command():
 
         assert "n1 n2 n3" in tree.shell("./quickstart stop").decode()
         assert not tree.processes()
+        tree.shell("! curl --noproxy '*' smtp://127.0.0.1:$QUICKSTART_SMTP")
 
         for topology, count in OTHERS.items():
             start = "./quickstart --topology " + topology
