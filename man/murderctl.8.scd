@@ -1152,7 +1152,8 @@ shared mailbox of that name exists.
 
 *mailbox create* _name_ [*--if-missing*]
 	Create a mailbox. A new shared tree has an empty ACL; grant rights with
-	*mailbox acl*. A subfolder gets a copy of its parent's ACL.
+	*mailbox acl*. A subfolder gets a copy of its parent's ACL. A shared folder of a
+	domain is named like _example.org!news_.
 
 *mailbox delete* _name_
 	Delete a mailbox. As with IMAP DELETE, its mail stays on disk for

@@ -499,7 +499,7 @@ Each LMTP recipient gets one line, or one for each action of a Sieve script. Its
 
 *event=policy*
 	*listen.policy* has refused a recipient or could not check it. Fields: *result*
-	(_refused_ or _unchecked_), *user* (the SMTP login), *to*, *size*, *reason*.
+	(_refused_ or _unchecked_), *user* (the SMTP login), *to*, *size*, *reason*, *sender*.
 
 *event=sending_limit*
 	A user has reached the sending limit of this hour. Fields: *user*, *mail* (_own_ or

@@ -230,9 +230,9 @@ static void finish_json(const struct printing *printing, const json_t *result)
 	putchar('\n');
 }
 
-/* False: the command has no such column. */
-static bool find_order(struct printing *printing, const char *command,
-		       const json_t *args)
+/* Returns the refusal if the command has no such column, or else NULL. */
+static const char *find_order(struct printing *printing, const char *command,
+			      const json_t *args)
 {
 	const struct ctl_listing *listing = printing->listing;
 	const struct ctl_command *row = ctl_commands;
@@ -240,13 +240,18 @@ static bool find_order(struct printing *printing, const char *command,
 
 	while (row->name && strcmp(row->name, command) != 0)
 		row++;
-	if (!admin_order_read(row->args, args, order))
-		return false;
+	if (!admin_order_read(row->args, args, order)) {
+		const struct admin_arg *sort = row->args;
+
+		while (!sort->sort_keys)
+			sort++;
+		return sort->refusal;
+	}
 	if (listing->order && !json_object_get(args, "sort")) {
 		order->key = slice_str(listing->order);
 		order->tie = slice_str(listing->tie);
 	}
-	return true;
+	return NULL;
 }
 
 enum ctl_status ctl_list(struct ctl *ctl, const char *command, json_t *args,
@@ -261,13 +266,13 @@ enum ctl_status ctl_list(struct ctl *ctl, const char *command, json_t *args,
 		.split.item_depth = ITEM_DEPTH,
 	};
 	struct buf opener = { 0 };
+	const char *refusal = find_order(&printing, command, args);
 	enum ctl_status status;
 
-	if (!find_order(&printing, command, args)) {
+	if (refusal) {
 		json_decref(args);
 		*result_r = NULL;
-		return ctl_misuse("--sort takes one of the columns that "
-				  "--help lists");
+		return ctl_misuse("%s", refusal);
 	}
 	buf_printf(&opener, "\"%s\":[", listing->key);
 	printing.split.opener = buf_slice(&opener);

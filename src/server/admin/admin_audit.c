@@ -26,7 +26,8 @@ static const char *const public_args[] = {
 	"index",        "force",          "purge",   "cause",      "since_ms",
 	"until_ms",     "list",           "within",  "allow",      "dry",
 	"pull",         "removed_user",   "end",     "limit",      "message-id",
-	"mail_address", "duration",
+	"mail_address", "duration",       "pulls",   "revoke",     "send_limit",
+	"wake",
 };
 
 void admin_audit_init(struct client *client, const struct node *node,

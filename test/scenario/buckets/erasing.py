@@ -369,6 +369,9 @@ def only_the_cluster_erases_through_the_api() -> None:
             assert api.send("POST", path, body)[0] == 403
             assert api.send("GET", "/erasures")[0] == 403
         api = Api(node, new_token(node, "ops", "--allow", "operations"))
+        for empty in {}, None:
+            assert api.send("POST", path, empty)[:2] == (
+                400, {"error": "SYNTAX", "text": '"wait" is missing'})
         assert api.ok("POST", path + "?dry_run=true", body)["final"]
         assert api.ok("GET", "/erasures")["items"] == []
         report = api.ok("POST", path, body)

@@ -59,7 +59,8 @@ def users_are_sorted_and_filtered():
                                    limit=3)) == wanted, column
             lines = node.ctl_text(*words, "--reverse").splitlines()[1:]
             assert [line.split()[0] for line in lines] == wanted, lines
-        assert node.run_ctl("user", "list", "--sort", "age").returncode == 2
+        wrong = node.run_ctl("user", "list", "--sort", "age")
+        assert wrong.returncode == 2 and "last-login size" in str(wrong.stderr)
         assert api.send("GET", "/users?sort=age")[0] == 422
 
         assert "size" not in node.ctl_text("user", "list")
@@ -161,6 +162,18 @@ def sessions_name_their_client():
 
 def subscribed(node, user):
     return Session(node, user).names("Shared Folders/*", "LSUB")
+
+
+@test
+def a_folder_outside_the_domain_is_named_and_not_subscribed():
+    with murder.Node() as node:
+        node.ctl("domain", "add", "a.test")
+        node.user(ANN)
+        stray = "news@a.test"
+        assert "!news" in node.ctl("mailbox", "create", stray)["warning"]
+        node.ctl("mailbox", "acl", stray, ANN, "lr")
+        assert node.ctl("mailbox", "shares", ANN)["mailboxes"] == []
+        refused(node, "may list it", "mailbox", "subscribe", stray, "--all")
 
 
 @test

@@ -142,6 +142,9 @@ def a_list_takes_mail_only_from_its_posters():
         for sender in "jane@example.org", "boss@example.net", "boss", "":
             assert post(node, 9, sender) == NO_POSTER
             assert policy(node, sender=sender) == NO_POSTER
+        [line] = node.ctl_text("log", "search", "--address", "boss@example.net",
+                               "--event", "policy").splitlines()
+        assert NO_POSTER in line and ALL in line, line
         assert numbers(node) == [0, 1, 2]
         assert policy(node, sender=BOSS) == "DUNNO"
         assert policy(node, sender=BOSS, policy_context="outside") == NO_POSTER

@@ -77,6 +77,10 @@ static const char no_rights[] =
 	"the folder has an empty ACL, so no user can see it; grant rights with "
 	"`murderctl mailbox acl`";
 
+static const char no_domain[] =
+	"the folder is in no domain, and each dot begins a subfolder; the "
+	"folder news of example.org is named example.org!news";
+
 /* Only for a warning, so a failed read does not fail the call. */
 static bool has_empty_acl(const struct node *node, uint64_t id)
 {
@@ -92,6 +96,16 @@ static bool has_empty_acl(const struct node *node, uint64_t id)
 	return is_empty;
 }
 
+static const char *warning_of(const struct admin_call *call, uint64_t id)
+{
+	struct slice name = admin_text_or_none(call, "name");
+
+	if (slice_has(name, '@') && !names_is_personal(name) &&
+	    names_domain(name).len == 0)
+		return no_domain;
+	return has_empty_acl(call->node, id) ? no_rights : NULL;
+}
+
 static void created(struct admin_call *call)
 {
 	struct directory_create_result result;
@@ -100,11 +114,9 @@ static void created(struct admin_call *call)
 		admin_fail(call, ERR_CORRUPT,
 			   "the command's result cannot be decoded");
 	else
-		admin_ok(call,
-			 FIELDS("group", result.group, "uidvalidity",
-				result.uidvalidity, "warning",
-				has_empty_acl(call->node, result.id) ? no_rights
-								     : NULL));
+		admin_ok(call, FIELDS("group", result.group, "uidvalidity",
+				      result.uidvalidity, "warning",
+				      warning_of(call, result.id)));
 }
 
 void admin_mailbox_create(struct admin_call *call)

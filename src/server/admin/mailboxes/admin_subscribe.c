@@ -243,17 +243,23 @@ static size_t plan_additions(const struct admin_call *call,
 	struct job *job = call->state;
 	const struct actor actor = actor_of(call, txn, user);
 	struct slice folders = buf_slice(job->folders);
+	struct namespace_view view;
+	struct buf shown = { 0 };
 	struct slice folder;
 	bool is_listed = false;
 	size_t checks = 0;
 
+	user_names_view(call->node->settings, user->name, &view);
 	for (; people_list_next(&folders, &folder); checks++) {
-		if (!may_list(txn, &actor, folder))
+		buf_clear(&shown);
+		if (!may_list(txn, &actor, folder) ||
+		    !namespace_to_client(&view, folder, &shown))
 			continue;
 		is_listed = true;
 		if (!directory_is_subscribed(txn, user->id, folder))
 			add_pair(job, user->name, folder);
 	}
+	buf_fini(&shown);
 	if (!is_listed && job->read <= job->named)
 		note_failure(job, user->name, "may not list the folder");
 	job->is_listed |= is_listed;

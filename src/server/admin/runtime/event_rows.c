@@ -124,14 +124,18 @@ static bool is_own_command(const struct event_viewer *viewer,
 			viewer->caller->actor.domain);
 }
 
-/* The arguments of another's command can name other domains. */
+/*
+ * The arguments of another's command can name other domains. The flags that
+ * change its meaning stay.
+ */
 static void hide_arguments(struct logbook_line *line)
 {
 	for (size_t i = 0; i < line->fields.count; i++) {
 		struct log_field *field = &line->fields.at[i];
 
 		if (i != line->subject_field &&
-		    !slice_has_word(SLICE_LIT("event command result"),
+		    !slice_has_word(SLICE_LIT("event command result outcome "
+					      "dry end list purge"),
 				    field->key) &&
 		    !(line->roles[i] == FIELD_IS_FOLDER &&
 		      names_is_owner(field->value, line->name)))

@@ -327,7 +327,11 @@ static void log_answer(const struct check *check)
 		log_event_text(&event, "user", check->request->login);
 	log_event_text(&event, "to", check->request->recipient);
 	log_event_number(&event, "size", check->request->size);
-	log_event_str(&event, "reason", err_text(check->flow.err));
+	log_event_str(&event, "reason",
+		      check->flow.err == ERR_DENIED && check->request->refusal
+			      ? check->request->refusal
+			      : err_text(check->flow.err));
+	log_event_text(&event, "sender", check->request->sender);
 	log_event_write(&event, LOG_LEVEL_INFO);
 }
 

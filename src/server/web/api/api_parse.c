@@ -117,8 +117,11 @@ static void read_body(struct parser *p, struct slice body)
 {
 	json_error_t error;
 	json_t *given =
-		json_loadb(body.data ? (const char *)body.data : "", body.len,
-			   JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
+		body.len == 0
+			? json_object()
+			: json_loadb((const char *)body.data, body.len,
+				     JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL,
+				     &error);
 
 	p->given[API_IN_BODY] = given;
 	if (!given)
@@ -126,10 +129,8 @@ static void read_body(struct parser *p, struct slice body)
 		       "the body is not a valid JSON object: line %d, column "
 		       "%d",
 		       error.line, error.column);
-	else if (json_object_size(given) == 0)
-		refuse(p, ERR_SYNTAX,
-		       "the body must be a JSON object with at least one "
-		       "field");
+	else if (!json_is_object(given))
+		refuse(p, ERR_SYNTAX, "the body must be a JSON object");
 	for (void *it = json_object_iter(given); it && !p->err;
 	     it = json_object_iter_next(given, it))
 		(void)find_field(p, API_IN_BODY,
@@ -301,6 +302,10 @@ enum err api_parse(const struct api_route *route,
 	else if (body.len > 0)
 		refuse(&p, ERR_SYNTAX, "this request takes no body");
 	take_all(&p);
+	/* Only now, so that a missing field is named. */
+	if (api_route_has_body(route) &&
+	    json_object_size(p.given[API_IN_BODY]) == 0)
+		refuse(&p, ERR_SYNTAX, "the body must have at least one field");
 	for (size_t i = 0; i < ARRAY_LEN(p.given); i++)
 		json_decref(p.given[i]);
 	return p.err;
