@@ -40,7 +40,8 @@ from page_steps import (
 test = murder.Tests()
 
 BOSS, JOE = "boss@example.org", "joe@example.org"
-RAW = re.compile(r"murderctl|\s--[a-z]|\buser\.\w|\w!\w|limit_bytes|undefined")
+RAW = re.compile(r"murderctl|\s--[a-z]|\buser\.\w|\w!\w|undefined"
+                 r"|limit_bytes|send_limit")
 CLIENT = "192.0.2.7"  # as the proxy names it
 
 
@@ -116,7 +117,8 @@ def a_pull_leaves_matches_out_and_is_undone_as_a_whole() -> None:
         shown(page, "h2", "300 messages")
         page.click(f"[aria-label^='Remove from {users[-1]}']")
         choose(page, "Remove from all mailboxes")
-        shown(page, "dialog", "except the 1 message")
+        assert "with “Payroll” in its subject" in shown(
+            page, "dialog", "except the 1 message")
         answer(page, "299 folders", "Remove 299 messages")
         assert users[-1] in shown(page, "tbody", "Payroll")
         assert copies("Payroll") == 1
@@ -223,6 +225,44 @@ def a_list_keeps_its_place() -> None:
 
 
 @test
+def users_are_sorted_and_filtered_by_size() -> None:
+    def rows(*names: str) -> None:
+        page.wait_for(names, lambda: page.texts("td a") == list(names))
+
+    with site() as (node, page):
+        node.user(JOE)
+        node.ctl("user", "hold", JANE)
+        with node.lmtp() as lmtp:
+            lmtp.deliver("a@example.net", [JOE], b"Subject: large\r\n\r\n"
+                         + (b"x" * 62 + b"\r\n") * 2 ** 15)
+        open_as_boss(page, node, "users")
+        assert "2 MiB" in shown(page, "tr", JOE)
+        choose(page, "Size")
+        page.find("[aria-sort=ascending]")
+        choose(page, "Size")
+        page.wait_for("the largest", lambda: page.texts("td a")[0] == JOE
+                      and page.texts("[aria-sort=descending]"))
+        page.click("[name=on_hold]")
+        rows(JANE)
+        page.click("[name=on_hold]")
+        page.click("[name=larger] option:nth-child(2)")
+        page.run("document.querySelector('[name=larger]').dispatchEvent("
+                 "new Event('input', { bubbles: true }))")
+        rows(JOE)
+
+
+@test
+def a_stale_unlock_button_does_not_lock_again() -> None:
+    with site() as (node, page):
+        node.ctl("user", "lock", JANE)
+        open_admin(page, node, "users/" + JANE)
+        node.ctl("user", "unlock", JANE)
+        choose(page, "Unlock")
+        shown(page, "#notice", "unlocked already")
+        assert not node.ctl("user", "show", JANE)["locked"]
+
+
+@test
 def a_new_domain_and_an_existing_alias_need_a_yes() -> None:
     def add_alias(name: str) -> None:
         choose(page, "Add alias")
@@ -268,6 +308,16 @@ def forms_refuse_in_their_own_words_and_the_join_command_is_copied() -> None:
         for typed, words in ("0 GB", "more than 0"), ("99999 TB", "too large"):
             page.type("dialog [name=bytes]", typed + ENTER)
             shown(page, "dialog [role=alert]", words)
+        choose(page, "Cancel")
+        choose(page, "Set limit")
+        for typed, words in (("0", "more than 0"), ("lots", "whole number"),
+                             ("9" * 20, "too large")):
+            page.type("dialog [name=limit]", typed + ENTER)
+            shown(page, "dialog [role=alert]", words)
+        choose(page, "Cancel")
+        choose(page, "Put on hold")
+        page.type("dialog [name=limit]", "none" + ENTER)
+        shown(page, "dialog [role=alert]", "is not a size")
         choose(page, "Cancel")
         choose(page, "Edit")
         set_value(page, "dialog [name=full_name]", "x" * 2000)

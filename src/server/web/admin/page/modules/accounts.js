@@ -5,7 +5,7 @@ import { ask, askWithPreview, badge, button, card, confirmDomain, confirmed, dan
   evenInPart, facts, field, h, heading, hint, lines, link, list, note, primary, problem, prose,
   text, usage } from "./ui.js";
 import { askQuota, example, qualified } from "./users.js";
-import { names, number, outside } from "./words.js";
+import { names, number, outside, sharedTitle } from "./words.js";
 
 const MEMBERS_IN_A_ROW = 4;
 const MEMBERS_SHOWN = 100;
@@ -33,7 +33,7 @@ const membersOf = (one) => [
   ...(one.aliases ?? []).map((name) => [name.startsWith("@") ? null : "aliases", name]),
   ...(one.groups ?? []).map((name) => [null, name]),
   ...(one.outside ?? []).map((name) => [null, name, "outside"]),
-  ...(one.folders ?? []).map((name) => [null, name.replace(/^.*!/, ""), "folders", name]),
+  ...(one.folders ?? []).map((name) => [null, sharedTitle(name), "folders", name]),
 ];
 
 const PLACES = { outside: "Outside", folders: "Folder" };
@@ -48,7 +48,7 @@ const poster = (typed) => (typed.trim() === "anyone" ? "anyone" : qualified(type
 const otherMemberFields = (isNew) => [
   field("outside", "Outside addresses",
     { tag: "textarea", rows: 2, about: "Their mail leaves this server." }),
-  field("folder", "Shared folder"),
+  field("folder", "Shared folder", { about: "Such as news/2027, without “Shared Folders”." }),
   isNew && field("from", "Only takes mail from",
     { about: `This makes it a list, of up to 50,000 members. ${POSTER_HINT}` }),
 ];

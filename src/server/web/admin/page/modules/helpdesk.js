@@ -2,8 +2,8 @@
 
 import { api, filled, get, path, session } from "./api.js";
 import { serverNow } from "./server.js";
-import { ask, askWithPreview, button, card, checkbox, danger, done, empty, evenInPart, field, h,
-  heading, hint, lines, link, list, note, notify, onSubmit, problem, row, select, shortfallNote,
+import { ask, askWithPreview, button, card, checkbox, danger, done, empty, evenInPart, field,
+  filter, h, heading, hint, lines, link, list, note, notify, onSubmit, problem, row, shortfallNote,
   table, text, twoLines, views } from "./ui.js";
 import { example, qualified } from "./users.js";
 import { DAY_MS, count, duration, folderName, number, size, time } from "./words.js";
@@ -24,16 +24,18 @@ const quoted = (value) => `"${value.trim().replace(/["\\]/g, "\\$&")}"`;
 // The form's values as an IMAP search. SINCE would take the day in the server's
 // time zone, so `query` has the age of the browser's midnight at each use.
 function searchOf(values) {
-  const keys = [
-    ["FROM", values.from], ["SUBJECT", values.subject], ["BODY", values.body],
-    ["HEADER Message-ID", values.message_id],
-  ].filter(([, value]) => value.trim()).map(([key, value]) => `${key} ${quoted(value)}`);
+  const given = [
+    ["FROM", values.from, "sender"], ["SUBJECT", values.subject, "subject"],
+    ["BODY", values.body, "text"], ["HEADER Message-ID", values.message_id, "Message-ID"],
+  ].filter(([, value]) => value.trim());
+  const keys = given.map(([key, value]) => `${key} ${quoted(value)}`);
   const since = values.since && Math.max(new Date(`${values.since}T00:00`), 1);
   const age = () => Math.ceil((serverNow() - since) / 1000);
   if (keys.length === 0 && !since) throw new Error("fill in at least one field besides the user");
   if (since && age() <= 0) throw new Error("that day has not begun");
   return {
-    words: [...keys, since && `received since ${time(since)}`].filter(Boolean).join(" "),
+    words: [...given.map(([, value, part]) => `with “${value.trim()}” in its ${part}`),
+            since && `received since ${time(since)}`].filter(Boolean).join(" and "),
     query: () => [...keys, since && `YOUNGER ${age()}`].filter(Boolean).join(" "),
   };
 }
@@ -77,8 +79,8 @@ async function askExpunge(search, found, refresh) {
   ask({ title: `Remove ${messages}?`, verb: `Remove ${messages}`, destroys: true,
         work: () => expunge(route,
           { query: search.query(), except, confirmed_ms: preview.time_ms }, refresh) },
-    h("p", {}, "This removes all mail that matches ", h("code", {}, search.words),
-      ` from ${count(preview.folders, "folder")}`,
+    h("p", {}, "This removes all mail ", text(search.words),
+      `, from ${count(preview.folders, "folder")}`,
       except && `, except the ${count(except.length, "message")} that you have left out`, "."),
     found.truncated && note("this includes matches that the list does not show"),
     lines(preview.items.map((one) =>
@@ -173,10 +175,9 @@ function deleterOf(message) {
 
 async function deletedMessages(user) {
   const route = path`/users/${user}/deleted-messages`;
-  const period = select("period", "", [["", "All that is kept"], [DAY_MS / 24, "The last hour"],
-                                       [DAY_MS, "The last day"], [3 * DAY_MS, "The last 3 days"]]);
+  const period = filter("period", "Period", [["", "All that is kept"],
+    [DAY_MS / 24, "The last hour"], [DAY_MS, "The last day"], [3 * DAY_MS, "The last 3 days"]]);
   const choice = period.firstChild;
-  choice.ariaLabel = "Period";
   const since = () => (choice.value ? serverNow() - choice.value : 0);
   const restored = (answer) =>
     done(`restored ${count(answer.count, "message")}`, answer, element.load);

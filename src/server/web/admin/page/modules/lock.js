@@ -1,9 +1,9 @@
 // A stolen account: locking and unlocking it, and its sending limit.
 
-import { api, path } from "./api.js";
+import { api, get, path } from "./api.js";
 import { ask, button, checkbox, checked, danger, done, evenInPart, field, h, hint, lines, note,
   shortfallNote, text, usage } from "./ui.js";
-import { count, number } from "./words.js";
+import { count, number, parseLimit } from "./words.js";
 
 // [key in the answer, word of "revoke", title, what revoking does]
 const LEFTOVERS = [
@@ -47,6 +47,7 @@ function askLock({ name }) {
 }
 
 async function askUnlock({ name }) {
+  if (!(await get(path`/users/${name}`)).locked) return done("the account is unlocked already");
   ask({ title: `Unlock ${name}?`, verb: "Unlock", destroys: true,
         async work(_values, form) {
           const body = { revoke: ["none", ...checked(form, "revoke")] };
@@ -63,8 +64,8 @@ export const lockButton = (user) => (user.locked ? button("Unlock", () => askUnl
 function askSendLimit({ name, send_limit: now }) {
   ask({ title: `Sending limit of ${name}`, verb: "Save",
         async work({ limit }) {
-          const typed = limit.trim().toLowerCase();
-          const body = { send_limit: /^\d+$/.test(typed) ? Number(typed) : typed };
+          const body = { send_limit: parseLimit(limit, false) };
+          if (!body.send_limit) return false;
           await done("the limit is set", await api("PATCH", path`/users/${name}`, { body }));
         } },
     field("limit", "Recipients in an hour", { required: true, placeholder: String(now ?? "none"),

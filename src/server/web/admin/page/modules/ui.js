@@ -164,6 +164,13 @@ export const select = (name, label, options, chosen) =>
   h("label", {}, label, h("select", { name }, options.map(([value, words]) =>
     h("option", { value, selected: value === chosen }, words))));
 
+// A select above a list. Only screen readers get its label.
+export function filter(name, label, options) {
+  const element = select(name, "", options);
+  element.firstChild.ariaLabel = label;
+  return element;
+}
+
 export const checkbox = (name, label, checked, value = "on") =>
   h("label", { className: "choice" },
     h("input", { type: "checkbox", name, value, checked }), label);

@@ -6,11 +6,12 @@ import { lockButton, sendingFacts } from "./lock.js";
 import { twoFactorFact } from "./own_login.js";
 import { userQueue } from "./queue.js";
 import { ask, askWithPreview, badge, button, card, checkbox, checkboxes, checked, confirmDomain,
-  danger, done, empty, evenInPart, facts, field, h, heading, hint, lines, link, list, note, primary,
-  select, text, usage } from "./ui.js";
-import { count, duration, number, parseLimit, size, time } from "./words.js";
+  danger, done, empty, evenInPart, facts, field, filter, h, heading, hint, lines, link, list, note,
+  primary, select, text, usage } from "./ui.js";
+import { DAY_MS, count, duration, number, parseLimit, size, time } from "./words.js";
 
-const DAY_MS = 24 * 3600 * 1000;
+const MIB = 1024 ** 2;
+const GIB = 1024 ** 3;
 
 const PROTOCOLS = [
   ["imap", "IMAP and JMAP"], ["pop3", "POP3"], ["smtp", "Sending mail"],
@@ -81,10 +82,11 @@ const limitText = (limit, format) => (limit === null ? "none" : format(limit));
 // `now` has the present limits. Only users can go back to the default.
 export function askQuota(title, route, now, hasDefault) {
   const words = hasDefault ? "“none” or “default”" : "or “none”";
+  const allowed = hasDefault ? undefined : ["none"];
   ask({ title, verb: "Save",
         async work(values) {
-          const body = filled({ limit_bytes: parseLimit(values.bytes, true),
-                                limit_messages: parseLimit(values.messages, false) });
+          const body = filled({ limit_bytes: parseLimit(values.bytes, true, allowed),
+                                limit_messages: parseLimit(values.messages, false, allowed) });
           if (Object.keys(body).length > 0)
             await done("the quota is set", await api("PATCH", route, { body }));
         } },
@@ -99,9 +101,8 @@ const askUserQuota = (user) =>
   askQuota(`Quota of ${user.name}`, path`/users/${user.name}`, user, true);
 
 export async function quotas() {
-  const over = select("over", "", [["", "All users"], ["90", "90% full or more"],
-                                   ["full", "Full or almost"]]);
-  over.firstChild.ariaLabel = "Usage";
+  const over = filter("over", "Usage",
+    [["", "All users"], ["90", "90% full or more"], ["full", "Full or almost"]]);
   const standard = session.cluster && await get("/quotas/default");
   return [
     heading("Quotas",
@@ -321,7 +322,7 @@ function askHold({ name, hold }) {
   ask({ title: hold ? `Change the hold on ${name}` : `Put ${name} on hold?`,
         verb: hold ? "Save" : "Put on hold",
         async work({ reason, limit = "" }) {
-          const body = { reason, ...filled({ limit_bytes: parseLimit(limit, true) }) };
+          const body = { reason, ...filled({ limit_bytes: parseLimit(limit, true, []) }) };
           await done("the user is on hold",
             await api("PUT", path`/users/${name}/hold`, { body, isSlow: true }));
         } },
@@ -396,23 +397,28 @@ function askNewUser() {
 export async function users(name) {
   if (name === ERASED) return erasures();
   if (name && !name.startsWith("@")) return oneUser(name);
-  const unused = select("unused", "", [["", "All users"],
+  const unused = filter("unused", "Last login", [["", "Any last login"],
     ...[30, 90, 365].map((days) => [days, `No login for ${days} days`])]);
-  unused.firstChild.ariaLabel = "Last login";
+  const larger = filter("larger", "Size", [["", "Any size"],
+    ...[MIB, 100 * MIB, GIB, 10 * GIB].map((bytes) => [bytes, `Larger than ${size(bytes)}`])]);
+  const held = checkbox("on_hold", "On hold", false);
   const since = (days) => days && Date.now() - days * DAY_MS;
   return [
     heading("Users", null, session.cluster && button("Erasures", showErasures),
       primary("Add user", askNewUser)),
     await list({
       route: "/users", search: "Search names or domains", typed: name,
-      none: "There are no such users.", filters: [unused],
-      query: () => ({ unused_since_ms: since(unused.firstChild.value) }),
-      sorts: { "Name": "name", "Last login": "last-login", "Folders": "mailboxes" },
+      none: "There are no such users.", filters: [unused, larger, held], isSlow: true,
+      query: () => ({ sizes: true, unused_since_ms: since(unused.firstChild.value),
+                      larger: larger.firstChild.value,
+                      on_hold: held.firstChild.checked || undefined }),
+      sorts: { "Name": "name", "Last login": "last-login", "Size": "size", "Folders": "mailboxes" },
       columns: [
         ["Name", (user) => link("users", user.name)],
         ["Full name", (user) => user.full_name && text(user.full_name)],
         ["State", badges],
         ["Last login", lastLogin],
+        ["Size", (user) => (Number.isFinite(user.bytes) ? size(user.bytes) : "Unknown"), "figure"],
         ["Folders", (user) => number(user.mailboxes), "figure"],
       ],
     }),

@@ -13,6 +13,13 @@ export const outside = (value) => `${number(value)} outside your domain`;
 
 export const folderName = ({ user, title }) => (user ? `${user}: ${title}` : title);
 
+// The server names a shared folder like "example.org!news.v1^2", for "news/v1.2".
+export const sharedTitle = (name) =>
+  name.replace(/^.*!/, "").replaceAll(".", "/").replaceAll("^", ".");
+
+export const sharedName = (title, domain) =>
+  (domain ? `${domain}!` : "") + title.replaceAll(".", "^").replaceAll("/", ".");
+
 export const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 
 // A first word with other signs than letters is a name, and keeps its case.
@@ -41,23 +48,18 @@ export const time = (ms) =>
 // Names that were typed with commas, spaces or line breaks between them.
 export const names = (text) => text.split(/[\s,]+/).filter(Boolean);
 
-function checkLimit(value, typed) {
-  if (value < 1) throw new Error("a quota must be more than 0; for no limit, write “none”");
-  if (value > Number.MAX_SAFE_INTEGER)
-    throw new Error(`“${typed}” is too large; for no limit, write “none”`);
-  return value;
-}
-
-// "5 GB", "1.5G" or "none" as the API takes it; undefined for an empty text.
-export function parseLimit(typed, hasUnit) {
+// "5 GB", "1.5G" or one of `words` as the API takes it; undefined for an empty text.
+export function parseLimit(typed, hasUnit, words = ["none", "default"]) {
   const text = typed.trim().toLowerCase();
+  const advice = words.includes("none") ? "; for no limit, write “none”" : "";
   if (!text) return undefined;
-  if (text === "none" || text === "default") return text;
-  if (!hasUnit && /^\d+$/.test(text)) return checkLimit(Number(text), typed);
-  const [, amount, unit] = text.match(/^(\d+(?:\.\d+)?) *([kmgt])(?:i?b)?$/) ?? [];
-  if (hasUnit && unit)
-    return checkLimit(Math.round(amount * 1024 ** ("kmgt".indexOf(unit) + 1)), typed);
-  throw new Error(hasUnit
-    ? `“${typed}” is not a size with a unit, such as 5 GB`
-    : `“${typed}” is not a number of messages`);
+  if (words.includes(text)) return text;
+  const [, amount, unit = ""] =
+    text.match(hasUnit ? /^(\d+(?:\.\d+)?) *([kmgt])(?:i?b)?$/ : /^(\d+)$/) ?? [];
+  if (!amount) throw new Error(`“${typed}” is not ` +
+    (hasUnit ? "a size with a unit, such as 5 GB" : "a whole number, such as 1000"));
+  const value = Math.round(amount * (unit ? 1024 ** ("kmgt".indexOf(unit) + 1) : 1));
+  if (value < 1) throw new Error(`a limit must be more than 0${advice}`);
+  if (value > Number.MAX_SAFE_INTEGER) throw new Error(`“${typed}” is too large${advice}`);
+  return value;
 }
