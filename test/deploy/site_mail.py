@@ -34,8 +34,8 @@ from site_harness import (
 site = site_harness.Site()
 test, first, remote = site.test, site.first, site.remote
 AWAY = "jane@" + REMOTE
-# rspamd takes the word of a filter before it.
-SPAM = ("X-Spam-Flag: YES", "X-Spam: No")
+# rspamd heeds a filter before it, and dislikes a second Subject.
+SPAM = ("X-Spam-Flag: YES", "X-Spam: No", "Subject: BUY NOW, PAY LATER!!!")
 
 
 def refusal(send: Callable[[], object]) -> int:
