@@ -70,7 +70,6 @@ HTTP = ("web", "webmail")
 GLOBAL = f"""\
 global
 	log stdout format raw daemon
-	quiet
 	user haproxy
 	group haproxy
 	# It would reserve memory for all the files that a runtime allows.
@@ -89,13 +88,14 @@ defaults
 	timeout client 35m
 	timeout server 35m
 	retries 3
-	option redispatch 1
+	# Each retry waits a second, so the last one finds a dead server marked.
+	option redispatch
 	# A machine without power closes no connection.
 	option srvtcpka
 	srvtcpka-idle 10s
 	srvtcpka-intvl 3s
 	srvtcpka-cnt 3
-	default-server inter 1s fall 2 rise 2
+	default-server inter 1s fastinter 500ms fall 2 rise 2
 """
 CREDENTIALS = f"crt {PRIVATE}/tunnel.pem ca-file {PRIVATE}/ca.pem verify required"
 
@@ -131,7 +131,7 @@ def watchers(peers: dict[str, str]) -> str:
         text += (f"backend own-{program}\n\t{check}\n"
                  f"\tserver own {SHARED}/{path} check\n")
     for program in (*PROGRAMS, "haproxy"):
-        text += f"backend {program}\n\tlog global\n\toption httpchk GET /{program}\n"
+        text += f"backend {program}\n\toption httpchk GET /{program}\n"
         if program in PROGRAMS:
             text += f"\tserver own {HEALTH} track own-{program}/own\n"
         for name, address in peers.items():
@@ -272,12 +272,6 @@ def run(site: Settings, me: str) -> NoReturn:
     processes.await_certificate()
     loaded = configure()
     haproxy = processes.start("root", "haproxy", "-W", "-db", "-f", file)
-
-    def follow_changes() -> None:
-        nonlocal loaded
-        if (wanted := configure()) != loaded:
-            loaded = wanted
-            haproxy.send_signal(signal.SIGUSR2)
-
-    processes.repeat(follow_changes, 3)
+    processes.follow(configure, loaded,
+                     lambda: haproxy.send_signal(signal.SIGUSR2))
     processes.supervise(haproxy)

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import NoReturn
 
 from . import processes, settings
-from .processes import SHARED, STATE
+from .processes import CERTIFICATE, SHARED, STATE
 from .settings import FOLDER, SHIPPED, Settings
 
 CONFIG = Path("/run/postfix")  # the image's MAIL_CONFIG
@@ -78,6 +78,8 @@ def run(site: Settings, me: str) -> NoReturn:
     os.lchown(link, owner.st_uid, owner.st_gid)
     processes.write(SRS_SECRET, settings.derive("srs") + "\n", user="postsrsd")
     processes.await_certificate()
+    processes.follow(CERTIFICATE.read_text, CERTIFICATE.read_text(),
+                     lambda: processes.output("postfix", "reload"))
     processes.repeat(summarise_queue, 5)
     processes.supervise(
         processes.start("root", "postfix", "start-fg"),

@@ -84,6 +84,18 @@ def repeat(work: Callable[[], object], pause_s: float) -> None:
     threading.Thread(target=loop, daemon=True).start()
 
 
+def follow(read: Callable[[], object], loaded: object,
+           reload: Callable[[], object]) -> None:
+    """Reloads a program whenever `read` gives something new."""
+    def follow_changes() -> None:
+        nonlocal loaded
+        if (wanted := read()) != loaded:
+            reload()
+            loaded = wanted
+
+    repeat(follow_changes, 3)
+
+
 def await_certificate() -> None:
     if not CERTIFICATE.exists():
         print("waiting for the node's certificate")
