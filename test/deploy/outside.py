@@ -44,7 +44,7 @@ class Dns:
 
     def restart(self) -> None:
         if self.process:
-            self.process.kill()
+            self.process.terminate()  # it ends its children, which have the port
             self.process.wait()
         file = containers.folder() / "dnsmasq.conf"
         file.write_text("".join(line + "\n" for lines in self.lines.values()
