@@ -69,8 +69,8 @@ def keys_follow_the_domains() -> None:
         node.ctl("domain", "add", "gone.test")
         node.user("jane@c.test")
         node.user("john@d.test")
-        for name in "a", "b", "c", "d", "gone":
-            until(lambda: edits(node, name + ".test"), node.diagnosis)
+        until(lambda: all(edits(node, name + ".test") for name
+                          in ("a", "b", "c", "d", "gone")), node.diagnosis)
         kept, gone = signer(node, "c.test"), signer(node, "gone.test")
         node.ctl("domain", "rename", "c.test", "e.test", "--yes")
         until(lambda: edits(node, "e.test"), node.diagnosis)
@@ -100,9 +100,8 @@ def all_servers_have_one_key_and_no_disk_has_it_in_clear() -> None:
               == 0, a.diagnosis)
         assert ask(a, "dkim", "a.test").startswith("TEMP ")
         b.start()
-        for node in a, b:
-            until(lambda: ask(node, "dkim", "a.test").startswith("OK "),
-                  node.diagnosis)
+        until(lambda: all(ask(node, "dkim", "a.test").startswith("OK ")
+                          for node in (a, b)), a.diagnosis)
         _, key = signer(a, "a.test")
         assert signer(b, "a.test")[1] == key
         dump = Path(a.folder, "dump")
