@@ -82,8 +82,8 @@ RUN debconf-set-selections /tmp/debconf \
     && apt-get update \
     && xargs -a /tmp/packages apt-get install -y --no-install-recommends \
     && apt-get clean && rm -rf /var/lib/apt/lists/* /tmp/*
-# rspamd compiles some patterns before it first listens, which is slow.
-RUN runuser -u _rspamd -- rspamd --config-test
+# Compiles the patterns of domains, which would delay the first start of rspamd.
+RUN runuser -u _rspamd -- rspamadm mime urls /etc/debian_version
 COPY --chmod=644 deploy/image/main.cf deploy/image/master.cf /etc/postfix/
 COPY deploy/site /usr/share/murder-site
 RUN cd /usr/share/murder-site && chmod -R u=rwX,go=rX . \
