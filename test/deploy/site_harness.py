@@ -169,5 +169,5 @@ class Site:
                 for machine in self.all:
                     for name in CONTAINERS if machine.process else ():
                         print(f"---- {machine.name} {name}\n"
-                              + machine.log(name, "--tail=12"), flush=True)
+                              + machine.log(name, "--tail=5")[-1500:], flush=True)
                 raise

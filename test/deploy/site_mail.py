@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """What a site of deploy/site signs, files as spam, forwards and refuses."""
 
+import contextlib
 import functools
 import imaplib
 import json
@@ -172,6 +173,8 @@ def a_forward_passes_spf_and_only_its_bounce_returns() -> None:
         assert mail.sender.startswith("SRS0=") and mail.recipients == [AWAY], mail
         assert outside.spf(mail) == "pass" and not signer(mail.text)
         assert f"From: {STRANGER}".encode() in mail.text
+    assert any('"passed on"' in server.log("murder-rspamd")
+               for server in site.servers), "a forward was scanned again"
     for server in site.servers:
         mark, text = message("mailer-daemon@" + REMOTE, mail.sender)
         send = functools.partial(site.receive, text, at=server)
@@ -253,6 +256,8 @@ def lessons() -> list[int]:
 def all_filters_learn_also_one_that_is_down() -> None:
     before = lessons()
     site.servers[2].run("podman", "stop", "murder-rspamd")
+    until(lambda: first.ctl("status"), interval=1,
+          accept=lambda text: "rspamd does not answer" in text)
     mark, text = message(STRANGER, JANE)
     site.receive(text, at=site.servers[2])
     site.folder_of(mark)
@@ -269,21 +274,29 @@ def certificates() -> set[str]:
             for server in site.servers for port in (443, 465, 993)}
 
 
+def banner() -> list[bytes]:
+    with socket.create_connection((first.address, 25), 30) as link:
+        return link.recv(1000).split()
+
+
 @test
 def one_certificate_serves_all_and_settings_recreate_no_container() -> None:
     containers_before = first.run("podman", "ps", "--quiet", "--sort=id")
     assert len(certificates()) == 1
     pem = run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-noenc", "-days",
               "90", "-subj", "/CN=mail." + DOMAIN, "-keyout", "-")
-    first.execute("murder", "sh", "-c", "cat >/tmp/new.pem && murderctl "
-                  "certificate install /tmp/new.pem /tmp/new.pem", stdin=pem)
-    until(certificates, interval=1,
-          accept=lambda found: len(found) == 1 and found.pop() in pem)
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(imap(server.address, JANE))
+                   for server in site.servers]
+        first.execute("murder", "sh", "-c", "cat >/tmp/new.pem && murderctl "
+                      "certificate install /tmp/new.pem /tmp/new.pem", stdin=pem)
+        until(certificates, interval=1,
+              accept=lambda found: len(found) == 1 and found.pop() in pem)
+        assert all(client.noop()[0] == "OK" for client in clients)
     with open(first.settings / "main.cf", "a", encoding="utf-8") as file:
         file.write("smtpd_banner = $myhostname\r\n  is here\r\n")
     first.run("podman", "restart", "murder-postfix")
-    until(lambda: smtplib.SMTP().connect(first.address)[1], interval=1,
-          accept=lambda banner: banner.split() == b"mx1.example.org is here".split())
+    until(banner, accept=b"220 mx1.example.org is here".split().__eq__, interval=1)
     for server in site.all:
         (server.settings / "sieve/own.sieve").write_text(
             'require "fileinto"; if exists "X-Own" { fileinto "Junk"; }')

@@ -88,8 +88,7 @@ defaults
 	timeout client 35m
 	timeout server 35m
 	retries 3
-	# Each retry waits a second, so the last one finds a dead server marked.
-	option redispatch
+	option redispatch 1
 	# A machine without power closes no connection.
 	option srvtcpka
 	srvtcpka-idle 10s

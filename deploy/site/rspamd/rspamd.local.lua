@@ -119,7 +119,7 @@ end
 
 local function judge_sender(task)
   local login = task:get_user()
-  local is_node = tostring(task:get_request_header("MTA-Tag")) == "nodes"
+  local is_node = tostring(task:get_request_header("MTA-Name")) == "nodes"
   if is_node and not login then
     return task:set_pre_result("no action", "passed on", NAME)
   end
