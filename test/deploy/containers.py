@@ -5,6 +5,7 @@ The base and the layers are kept in ~/.cache/murder-test, which may be deleted.
 Only the build uses the network.
 
 The image gets the programs of $MURDER_BUILD, or the package $MURDER_PACKAGE.
+For another Debian release, such as MURDER_SUITE=trixie, it compiles the tree.
 """
 
 import atexit
@@ -26,10 +27,11 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache",
              "murder-test")
-SUITE = platform.freedesktop_os_release().get("VERSION_CODENAME", "")
+OWN_SUITE = platform.freedesktop_os_release().get("VERSION_CODENAME", "")
+SUITE = os.environ.get("MURDER_SUITE", OWN_SUITE)
 BASE = f"localhost/murder-base:{SUITE}"
 # Several work trees share the cache.
-TAG = hashlib.sha256(bytes(ROOT)).hexdigest()[:12]
+TAG = hashlib.sha256(bytes(ROOT) + SUITE.encode()).hexdigest()[:12]
 HOST = "192.0.2.1"  # the namespace's own address
 INSIDE = "MURDER_CONTAINERS"  # the variable that names the test's folder
 PROGRAMS = ("murderd", "murderctl")
@@ -126,8 +128,8 @@ def scratch() -> Iterator[Path]:
 def make_base() -> None:
     mirrors = run("apt-get", "indextargets", "--format", "$(REPO_URI)",
                   "Identifier: Packages", "Origin: Debian",
-                  f"Codename: {SUITE}").split()
-    assert mirrors, f"apt knows no Debian mirror for {SUITE}: apt-get update"
+                  f"Codename: {OWN_SUITE}").split()
+    assert mirrors, f"apt knows no Debian mirror for {OWN_SUITE}: apt-get update"
     options = run("apt-config", "dump", "Acquire::http", "Acquire::https",
                   "Acquire::Check-Date", "Acquire::Check-Valid-Until")
     with scratch() as where:
@@ -190,6 +192,10 @@ def build_target(target: str) -> None:
     options = ("--build-arg", f"BASE={BASE}", "--target", target)
     if target not in ("murder", "site"):
         build(image(target), ROOT, *options)
+        return
+    if SUITE != OWN_SUITE and "MURDER_PACKAGE" not in os.environ:
+        build(image(target), ROOT, *options, "--build-arg",
+              "DEB_BUILD_OPTIONS=noopt nocheck noautodbgsym")
         return
     with scratch() as where:
         options += ("--build-context", f"package={where}")

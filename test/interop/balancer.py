@@ -104,6 +104,13 @@ def dependencies(package, prefix):
     return re.findall(r"Depends: (%s\S*)" % prefix, text)
 
 
+def enter_with_haproxy(npm=True):
+    libraries = dependencies("haproxy", "lib(?:lua|opentracing|jemalloc)")
+    for library in list(libraries):
+        libraries += dependencies(library, "libopentracing")
+    enter(["haproxy", *libraries], npm)
+
+
 class Balancer:
     """Runs with the certificate of `node`, which the clients verify."""
 

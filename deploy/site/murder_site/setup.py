@@ -40,6 +40,7 @@ def await_users() -> set[str]:
     deadline, last = time.monotonic() + FORMING_S, ""
     while True:
         try:
+            output("murderctl", "domain", "list")  # its refusal is plain text
             users = json.loads(output("murderctl", "--json", "user", "list"))
             nodes = json.loads(output("murderctl", "--json", "node", "list"))
             if len(nodes["members"]) >= len(settings.read().machines):

@@ -38,8 +38,5 @@ def tls_may_end_at_haproxy():
 
 
 balancer.add_client_tests(test, balancer.Haproxy)
-LIBRARIES = balancer.dependencies("haproxy", "lib(?:lua|opentracing|jemalloc)")
-for library in list(LIBRARIES):
-    LIBRARIES += balancer.dependencies(library, "libopentracing")
-balancer.enter(["haproxy", *LIBRARIES])
+balancer.enter_with_haproxy()
 test.run()
