@@ -129,7 +129,9 @@ def make_base() -> None:
     mirrors = run("apt-get", "indextargets", "--format", "$(REPO_URI)",
                   "Identifier: Packages", "Origin: Debian",
                   f"Codename: {OWN_SUITE}").split()
-    assert mirrors, f"apt knows no Debian mirror for {OWN_SUITE}: apt-get update"
+    assert mirrors, (
+        f"apt knows no Debian mirror for {OWN_SUITE}: apt-get update"
+    )
     options = run("apt-config", "dump", "Acquire::http", "Acquire::https",
                   "Acquire::Check-Date", "Acquire::Check-Valid-Until")
     with scratch() as where:

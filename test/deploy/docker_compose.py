@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Docker's compose, from conda-forge, accepts the files of deploy/compose.
+"""Docker's compose, from conda-forge, accepts the compose files.
 
 It only reads them, and contacts no daemon.
 """
@@ -61,6 +61,14 @@ def single_quotes_keep_a_value_as_the_env_files_say() -> None:
     settings = json.loads(done.stdout)["services"]["postfix"]["environment"]
     assert settings["BARE"].strip() == "is", settings
     assert settings["QUOTED"] == '"$$myhostname" is #1', settings
+
+
+@test
+def it_reads_the_file_of_a_site() -> None:
+    done = config("compose.yaml", "", FILES.with_name("site"))
+    assert (done.returncode, done.stderr) == (0, ""), done.stderr
+    services = json.loads(done.stdout)["services"].values()
+    assert {service["network_mode"] for service in services} == {"host"}
 
 
 @test

@@ -90,11 +90,25 @@ class Machine:
         self.run("podman", "rm", "--all", "--force", "--time=0", check=False)
         self.run("podman", "volume", "rm", "--all")
 
-    def run(self, *words: str | Path, stdin: str = "", check: bool = True) -> str:
-        return run("nsenter", f"--target={self.pid}", "--mount", "--net", "--pid",
-                   "--uts", "--ipc", "env", "-C", containers.ROOT / "deploy/site",
-                   *(f"{name}={value}" for name, value in self.variables.items()),
-                   *words, stdin=stdin, check=check)
+    def run(
+        self, *words: str | Path, stdin: str = "", check: bool = True
+    ) -> str:
+        return run(
+            "nsenter",
+            f"--target={self.pid}",
+            "--mount",
+            "--net",
+            "--pid",
+            "--uts",
+            "--ipc",
+            "env",
+            "-C",
+            containers.ROOT / "deploy/site",
+            *(f"{name}={value}" for name, value in self.variables.items()),
+            *words,
+            stdin=stdin,
+            check=check,
+        )
 
     def execute(self, container: str, *words: str, stdin: str = "",
                 check: bool = True) -> str:

@@ -32,28 +32,45 @@ class Dns:
         """Replaces a zone by the records that `murderctl dns` has printed."""
         self.lines[zone] = []
         for name, kind, data in re.findall(
-                r"^(\S+)\.\s+(?:\d+\s+)?(?:IN\s+)?(MX|TXT|SRV|CNAME)\s+(.*)", text,
-                re.M):
+            r"^(\S+)\.\s+(?:\d+\s+)?(?:IN\s+)?(MX|TXT|SRV|CNAME)\s+(.*)",
+            text,
+            re.M,
+        ):
             words = [word.removesuffix(".") for word in data.split()]
-            self.lines[zone].append({
-                "MX": "mx-host={0},{2},{1}", "SRV": "srv-host={0},{4},{3},{1},{2}",
-                "CNAME": "cname={0},{1}", "TXT": "txt-record={0},{texts}",
-            }[kind].format(name, *words,
-                           texts=",".join(re.findall(r'"[^"]*"', data))))
+            self.lines[zone].append(
+                {
+                    "MX": "mx-host={0},{2},{1}",
+                    "SRV": "srv-host={0},{4},{3},{1},{2}",
+                    "CNAME": "cname={0},{1}",
+                    "TXT": "txt-record={0},{texts}",
+                }[kind].format(
+                    name, *words, texts=",".join(re.findall(r'"[^"]*"', data))
+                )
+            )
         self.restart()
 
     def restart(self) -> None:
         if self.process:
-            self.process.terminate()  # it ends its children, which have the port
+            self.process.terminate()  # also its children
             self.process.wait()
         file = containers.folder() / "dnsmasq.conf"
         file.write_text("".join(line + "\n" for lines in self.lines.values()
                                 for line in lines))
         self.process = subprocess.Popen(
-            ["dnsmasq", "--keep-in-foreground", f"--conf-file={file}",
-             "--no-resolv", "--no-hosts", "--local=/#/", "--bind-interfaces",
-             f"--listen-address={OUTSIDE}", "--except-interface=lo", "--pid-file=",
-             "--user=root"])
+            [
+                "dnsmasq",
+                "--keep-in-foreground",
+                f"--conf-file={file}",
+                "--no-resolv",
+                "--no-hosts",
+                "--local=/#/",
+                "--bind-interfaces",
+                f"--listen-address={OUTSIDE}",
+                "--except-interface=lo",
+                "--pid-file=",
+                "--user=root",
+            ]
+        )
         until(lambda: run("getent", "hosts", "mx." + REMOTE, check=False))
 
 
@@ -86,8 +103,14 @@ class Session(socketserver.StreamRequestHandler):
                     if not part:
                         return
                     text += part.removeprefix(b".")
-                self.server.mails.append(Mail(self.client_address[0], addresses[0],
-                                              addresses[1:], text))
+                self.server.mails.append(
+                    Mail(
+                        self.client_address[0],
+                        addresses[0],
+                        addresses[1:],
+                        text,
+                    )
+                )
             elif verb == b"QUIT":
                 self.wfile.write(b"221 bye\r\n")
                 return

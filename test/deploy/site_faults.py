@@ -97,7 +97,9 @@ def a_rolling_upgrade_refuses_no_mail() -> None:
     traffic = Traffic(site)
     for machine in site.servers:
         old = set(machine.run("podman", "ps", "--quiet").split())
-        machine.run("sh", "-ec", manual("podman exec murder murderctl node may"))
+        machine.run(
+            "sh", "-ec", manual("podman exec murder murderctl node may")
+        )
         assert not old & set(machine.run("podman", "ps", "--quiet").split())
     site.await_health()
     assert traffic.unserved == 0

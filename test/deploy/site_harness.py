@@ -55,7 +55,9 @@ def message(author: str, to: str, *fields: str) -> tuple[str, str]:
         f"Please bring the figures of your own team. Reference: {mark}", ""))
 
 
-def smtp(address: str, port: int = 25, seconds: float = CLIENT_S) -> smtplib.SMTP:
+def smtp(
+    address: str, port: int = 25, seconds: float = CLIENT_S
+) -> smtplib.SMTP:
     return smtplib.SMTP(address, port, "mx." + outside.REMOTE, seconds)
 
 
@@ -139,10 +141,18 @@ class Site:
 
     def await_health(self) -> None:
         for machine in self.all:
-            until(functools.partial(machine.ctl, "status", "--check", check=False),
-                  "a healthy site", 120, interval=1,
-                  accept=lambda line: line.startswith("MURDER OK")
-                  and "may_fail=1 nodes=3 " in line)
+            until(
+                functools.partial(
+                    machine.ctl, "status", "--check", check=False
+                ),
+                "a healthy site",
+                120,
+                interval=1,
+                accept=lambda line: (
+                    line.startswith("MURDER OK")
+                    and "may_fail=1 nodes=3 " in line
+                ),
+            )
 
     def receive(self, text: str, sender: str = STRANGER, to: str = JANE,
                 at: Machine | None = None) -> None:
@@ -168,6 +178,9 @@ class Site:
             except Exception:
                 for machine in self.all:
                     for name in CONTAINERS if machine.process else ():
-                        print(f"---- {machine.name} {name}\n"
-                              + machine.log(name, "--tail=5")[-1500:], flush=True)
+                        print(
+                            f"---- {machine.name} {name}\n"
+                            + machine.log(name, "--tail=5")[-1500:],
+                            flush=True,
+                        )
                 raise

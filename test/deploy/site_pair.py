@@ -13,7 +13,9 @@ site = site_harness.Site(True)
 def the_witness_serves_nobody_and_any_machine_may_fail() -> None:
     witness = site.all[2]
     assert "mx3" not in site.printed
-    ports = set(re.findall(r"(?:0\.0\.0\.0|\*):(\d+)", witness.run("ss", "-Hltn")))
+    ports = set(
+        re.findall(r"(?:0\.0\.0\.0|\*):(\d+)", witness.run("ss", "-Hltn"))
+    )
     assert ports == {"2005"}, ports
     traffic = Traffic(site, floating=False)
     for machine in (site.first, witness):

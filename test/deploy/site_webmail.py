@@ -43,7 +43,9 @@ def one_switch_gives_a_webmail_that_outlives_its_node() -> None:
                                                     check=False), interval=1)
         steps.add_filter(page, url, "plans", "The plan", "Archive")
         site.receive(message(STRANGER, JANE)[1])
-        assert "at nine" in steps.read(page, url, "The plan for Monday", "Archive")
+        assert "at nine" in steps.read(
+            page, url, "The plan for Monday", "Archive"
+        )
         steps.send(page, url, STRANGER, "From the webmail", "Hello")
         assert signer(site.remote.await_mail("From the webmail").text) == DOMAIN
         steps.change_password(page, url, PASSWORD, NEW_PASSWORD)

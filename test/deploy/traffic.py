@@ -4,7 +4,9 @@ Like real senders and clients, they try each address in turn.
 """
 
 import imaplib
+import re
 import smtplib
+import statistics
 import threading
 import time
 from collections.abc import Callable
@@ -86,14 +88,24 @@ class Traffic:
             pace(1)
 
     def await_service(self) -> float:
-        """The seconds until each has begun a try that succeeds, and ended it."""
+        """The seconds until each has made a new try that succeeds."""
         now = time.monotonic()
         until(lambda: [name for name, at in self.served.items() if at < now],
               "service", RECOVERY_S, accept=lambda waiting: not waiting)
         return time.monotonic() - now
 
-    def end(self) -> int:
-        """Checks that all has arrived, and returns how many came twice."""
+    def show_delays(self) -> None:
+        """How long incoming mail was in the queue of a single machine."""
+        delays = sorted(
+            float(delay) for server in self.site.servers
+            for delay in re.findall(r"/lmtp.* delay=([\d.]+).*status=sent",
+                                    server.log("murder-postfix")))
+        print(f"# {len(delays)} deliveries so far; in Postfix's queue: median "
+              f"{statistics.median(delays):.2f} s, 99 % within "
+              f"{delays[len(delays) * 99 // 100]} s, longest {delays[-1]} s")
+
+    def end(self) -> None:
+        """Checks that all accepted mail has arrived."""
         self.stopping = True
         for thread in self.threads:
             thread.join()
@@ -107,9 +119,14 @@ class Traffic:
                     **{mark: len(self.site.remote.having(mark))
                        for mark in self.outgoing}}
 
-        until(lambda: [mark for mark, count in counts().items() if not count],
-              "all accepted mail", 180, accept=lambda lost: not lost, interval=2)
+        until(
+            lambda: [mark for mark, count in counts().items() if not count],
+            "all accepted mail",
+            180,
+            accept=lambda lost: not lost,
+            interval=2,
+        )
         found = list(counts().values())
         assert max(found) <= 2, found
         print(f"# {len(found)} messages, {found.count(2)} of them twice")
-        return found.count(2)
+        self.show_delays()

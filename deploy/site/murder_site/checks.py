@@ -78,8 +78,10 @@ def check_queue() -> str:
     text = (f"{count} in Postfix's queue, the oldest for {waited} s" if count
             else "Postfix's queue is empty")
     if waited > QUEUE_WARNING_S:
-        text = (f"WARNING {count} in Postfix's queue, the oldest for "
-                f"{waited // 3600} hours; see `podman exec murder-postfix mailq`")
+        text = (
+            f"WARNING {count} in Postfix's queue, the oldest for "
+            f"{waited // 3600} hours; see `podman exec murder-postfix mailq`"
+        )
     else:
         text = "OK " + text
     return f"{text} | messages={count} age_seconds={waited}"

@@ -54,12 +54,15 @@ SERVICES = {
     "imaps": Service("node/imaps", "ready", (993,), NAMED, True),
     "sieve": Service("node/sieve", "ready", (4190,), NAMED, True),
     "acme": Service("node/acme", "ready", (80,), NAMED, True),
-    "plain": Service("node/plain", "ready", ("webmail-imap/imap",), NAMED, True),
+    "plain": Service(
+        "node/plain", "ready", ("webmail-imap/imap",), NAMED, True
+    ),
     "lmtp": Service("node/lmtp", "ready", ("for-postfix/lmtp",)),
     "policy": Service("node/policy", "ready", ("for-postfix/policy",), CUT),
     "auth": Service("node/auth", "ready", ("for-postfix/auth",), CUT),
-    "map": Service("node/map", "ready", ("for-postfix/map", "for-rspamd/map"),
-                   CUT),
+    "map": Service(
+        "node/map", "ready", ("for-postfix/map", "for-rspamd/map"), CUT
+    ),
     # The frontends https and learn-* choose these.
     "web": Service("node/web", "ready", or_live=True),
     "webmail": Service("webmail/http", "webmail"),
@@ -96,7 +99,9 @@ defaults
 	srvtcpka-cnt 3
 	default-server inter 1s fastinter 500ms fall 2 rise 2
 """
-CREDENTIALS = f"crt {PRIVATE}/tunnel.pem ca-file {PRIVATE}/ca.pem verify required"
+CREDENTIALS = (
+    f"crt {PRIVATE}/tunnel.pem ca-file {PRIVATE}/ca.pem verify required"
+)
 
 
 def bind(where: int | str, options: str = "") -> str:
@@ -147,8 +152,10 @@ def tunnel() -> str:
             + "\tuse_backend tunnel-%[ssl_fc_sni,field(1,.)]\n"
             f"backend tunnel-health\n\tserver own {HEALTH}\n")
     for name, service in SERVICES.items():
-        text += (f"backend tunnel-{name}\n\tserver own {SHARED}/"
-                 f"{service.socket} {NAMED if NAMED in service.options else ''}\n")
+        text += (
+            f"backend tunnel-{name}\n\tserver own {SHARED}/"
+            f"{service.socket} {NAMED if NAMED in service.options else ''}\n"
+        )
     return text
 
 
@@ -204,8 +211,11 @@ frontend https
     text += (f"listen learn-{me}\n" + bind("for-node/learn-" + me)
              + f"\tserver own {SHARED}/rspamd/learn\n")
     for peer, address in peers.items():
-        text += (f"listen learn-{peer}\n" + bind("for-node/learn-" + peer)
-                 + through_tunnel(peer, address, "learn", "track rspamd/" + peer))
+        text += (
+            f"listen learn-{peer}\n"
+            + bind("for-node/learn-" + peer)
+            + through_tunnel(peer, address, "learn", "track rspamd/" + peer)
+        )
     return text
 
 
@@ -262,7 +272,9 @@ def run(site: Settings, me: str) -> NoReturn:
         """A server keeps its last address while DNS fails."""
         for name in site.servers:
             if name != me and (found := settings.addresses(name)):
-                peers[name] = peers[name] if peers.get(name) in found else found[0]
+                peers[name] = (
+                    peers[name] if peers.get(name) in found else found[0]
+                )
         text = render(me, peers)
         processes.write(file, text)
         return text, CERTIFICATE.read_text()

@@ -52,6 +52,10 @@ def send_and_read(site: Settings, me: str) -> float:
     """The seconds that it took. Raises OSError or an error of imaplib."""
     address, password = account(site)
     name = email.utils.make_msgid(domain=me)
+    text = "\r\n".join((
+        f"From: {address}", f"To: {address}", f"Subject: Probe of {me}",
+        f"Date: {email.utils.formatdate()}", f"Message-ID: {name}",
+        "Auto-Submitted: auto-generated", "", "This tests the site.", ""))
     check_greetings()
     with imaplib.IMAP4_SSL(HOST, ssl_context=ANY_CERTIFICATE,
                            timeout=WAIT_S) as client:
@@ -61,10 +65,7 @@ def send_and_read(site: Settings, me: str) -> float:
                               context=ANY_CERTIFICATE) as sender:
             sender.login(address, password)
             began = time.monotonic()
-            sender.sendmail(address, address, (
-                f"From: {address}\r\nTo: {address}\r\nSubject: Probe of {me}\r\n"
-                f"Date: {email.utils.formatdate()}\r\nMessage-ID: {name}\r\n"
-                "Auto-Submitted: auto-generated\r\n\r\nThis tests the site.\r\n"))
+            sender.sendmail(address, address, text)
         header = await_header(client, name)
         seconds = time.monotonic() - began
         # Also the earlier ones that came too late.

@@ -119,7 +119,7 @@ def supervise(*children: subprocess.Popen[bytes]) -> NoReturn:
         while all(child.poll() is None for child in children):
             time.sleep(0.2)
         raise SystemExit(", ".join(
-            f"{child.args} has ended with status {child.returncode}"
+            f"{child.args!r} has ended with status {child.returncode}"
             for child in children if child.returncode is not None))
     finally:
         for child in children:

@@ -99,7 +99,9 @@ def prepare(me: str) -> dict[str, str]:
     """What the containers do before they start their programs."""
     os.environ["PATH"] = murder.BUILD + ":" + os.environ["PATH"]
     for user in {name for pair in processes.FOLDERS.values() for name in pair}:
-        interop.run("sh", "-c", "id $0 || useradd --system --user-group $0", user)
+        interop.run(
+            "sh", "-c", "id $0 || useradd --system --user-group $0", user
+        )
     Path("/etc/hosts").write_text(f"{THERE} {me}\n", encoding="ascii")
     shutil.rmtree(settings.FOLDER, ignore_errors=True)
     interop.run(str(SITE / "murder-site"), "new", "example.org", me)
