@@ -234,14 +234,21 @@ static enum err restore_part(struct restore *restore, const char *part)
 /* ---- trees ---- */
 
 static enum err restore_tree(struct restore *restore,
-			     const struct choice *choice, const json_t *tree)
+			     const struct choice *choice, json_t *tree)
 {
+	enum err err = ERR_NONE;
 	json_t *record;
 
+	/* The choice is by the snapshot's names. */
+	FIELD_EACH (json_object_get(tree, "mailboxes"), record)
+		field_mark(record, "left_out",
+			   !choice_includes(choice, record));
+	if (!restore->whole && !restore->to)
+		err = restore_follow_folders(restore, tree);
+	if (err)
+		return err;
 	FIELD_EACH (json_object_get(tree, "mailboxes"), record) {
-		enum err err;
-
-		if (!choice_includes(choice, record))
+		if (field_flag(record, "left_out"))
 			continue;
 		restore_fill_unread(restore, tree, record);
 		if (json_object_get(record, "held"))
@@ -274,10 +281,6 @@ static enum err restore_trees(struct restore *restore,
 		err = restore_follow_user(restore, tree,
 					  !mail && !choice_is_partial(choice));
 		restore->lacks_records |= !tree;
-		/* Whoever names a folder gets it under that name. */
-		if (!err && mail && !restore->whole && !restore->to &&
-		    !choice->mailbox)
-			err = restore_follow_folders(restore, tree);
 		if (!err && mail)
 			err = restore_tree(restore, choice, tree);
 		else if (!err && json_object_get(tree, "user"))

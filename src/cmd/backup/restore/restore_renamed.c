@@ -119,8 +119,7 @@ static enum err follow_folder(struct restore *restore, json_t *record,
 	add_inherited_name(names, name, &inherited);
 	today = *field_string(now, "renamed") ? field_string(now, "renamed")
 					      : buf_cstr(&inherited);
-	if (strcmp(today, name) != 0 &&
-	    strcmp(today, buf_cstr(&inherited)) != 0) {
+	if (strcmp(today, name) != 0 && !field_flag(record, "left_out")) {
 		ctl_end_progress(restore->ctl);
 		(void)tell("%s has been renamed; restoring to %s", name, today);
 	}
