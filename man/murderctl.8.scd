@@ -1112,6 +1112,7 @@ group exists while it has members, and a list until it is removed.
 	until the end they may not see some shared folders. It needs a master.
 
 	The old name becomes an alias domain that also serves logins and the URLs of calendars.
+	Commands accept a user's old name, except *user add*, *remove*, *erase* and *rename*.
 	*alias remove* @_domain_ ends that. An old name that was added stays added.
 
 	The command waits for the end. If it is interrupted, the cluster goes on; *status* shows

@@ -25,7 +25,7 @@ bool user_names_resolve(const struct settings *settings, struct store_txn *txn,
 /*
  * What the name in a login or a URL means, once domains are renamed: the typed
  * one if a user has it, else the one under the domain's other name, in `arena`.
- * Delivery, admin commands and account sources must tell the two apart.
+ * Delivery, removals and account sources must tell the two apart.
  */
 struct slice user_names_current(const struct settings *settings,
 				struct store_txn *txn, struct slice typed,

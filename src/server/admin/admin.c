@@ -117,6 +117,21 @@ static void respell_domain(struct admin_call *call)
 	field_set(call->args, "domain", buf_slice(domain));
 }
 
+/* The API has done this before it checked the caller's rights. */
+static void follow_user(struct admin_call *call)
+{
+	struct store_txn *txn;
+
+	if (call->caller.actor.kind != ACTOR_OPERATOR ||
+	    !(admin_filled(call, "name") || admin_filled(call, "user")) ||
+	    (call->command->flags & (ADMIN_BEFORE_INIT | ADMIN_BASIC)) ||
+	    !node_read_begin(call->node, 0, &txn))
+		return;
+	admin_user_name_follow(call->node->settings, txn, call->command,
+			       call->args);
+	store_end(&txn);
+}
+
 static bool is_needed(const struct admin_call *call,
 		      const struct admin_arg *arg)
 {
@@ -163,6 +178,7 @@ static void dispatch(struct admin_call *call)
 		if (admin_arg_key(arg) && !check_arg(call, arg))
 			return;
 	respell_domain(call);
+	follow_user(call);
 	if (!admin_user_name_keep(call))
 		return;
 	if (command->flags & ADMIN_MAILBOX_NAMES)

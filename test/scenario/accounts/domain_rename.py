@@ -450,17 +450,20 @@ def a_restore_follows_no_folder_to_the_trash_or_to_another_user():
         backup = os.path.join(node.folder, "backup")
         with Imap(node.imap_port, ann) as imap:
             imap.command("CREATE Trash")
-            for number, name in enumerate("ABC"):
+            for number, name in enumerate(("A", "B", "C", "C/Sub")):
                 imap.ok("CREATE " + name)
                 imap.append(name, murder.message(number))
             node.ctl("backup", backup)
             imap.ok("RENAME A Trash/A")
             imap.ok("RENAME C D")
+            imap.ok("DELETE D/Sub")
         node.ctl("mailbox", "rename", OLD + "!user.ann.B", OLD + "!user.bob.B")
-        assert node.ctl("restore", backup, "--user", ann)["messages"] == 2
+        for words, count in ((("--mailbox", "C"), 0),
+                             (("--mailbox", "C/Sub"), 1), ((), 2)):
+            assert node.ctl("restore", backup, "--user", ann,
+                            *words)["messages"] == count, words
         assert {"A", "B", "C"} & set(Session(node, ann).names()) == {"A", "B"}
-        node.ctl("restore", backup, "--user", ann, "--mailbox", "C")
-        assert Session(node, ann).count("C") == 1
+        assert Session(node, ann).count("D/Sub") == 1
 
 
 @test
@@ -474,6 +477,34 @@ def a_merge_leaves_out_the_quota_of_the_old_name():
         node.ctl("restore", backup, "--merge")
         assert [(one["name"], one["limit_bytes"]) for one in node.ctl(
             "quota", "domain")["quotas"]] == [(NEW, 2 << 30)]
+
+
+@test
+def commands_take_a_name_that_still_logs_in():
+    old, new = "ann@" + OLD, "ann@" + NEW
+    with with_api(new_node()) as node:
+        fill(node)
+        node.ctl("domain", "rename", OLD, NEW)
+        client = session(node, "ann", OLD)
+        assert node.ctl("session", "list", old)["count"] == 1
+        assert client.count() == 1
+        for words in (("user", "show"), ("sieve", "list"),
+                      ("app-password", "list"), ("queue", "list", "--user"),
+                      ("mailbox", "list", "--user")):
+            assert node.ctl(*words, old) == node.ctl(*words, new), words
+        assert node.ctl("log", "search", "--user", old, "--event",
+                        "login")["events"]
+        node.ctl("session", "trace", old, "--for", "1s")
+        node.ctl("user", "lock", old)
+        assert Client(node).login(old, PASSWORD % old).startswith("NO")
+        own, other = (Api(node, new_token(node, domain, "--domain", domain))
+                      for domain in (NEW, "other.test"))
+        assert own.ok("GET", "/users/" + old)["locked"]
+        assert other.send("GET", "/users/" + old)[0] == 403
+        refused(node, f'is now "{new}"', "user", "remove", old, "--yes")
+        assert node.run_ctl("user", "erase", old, "--yes").returncode != 0
+        refused(node, "does not exist", "user", "lock", "nobody@" + OLD)
+        assert new in accounts(node)
 
 
 @test

@@ -20,6 +20,7 @@
 #include "server/accounts/login/login_account.h"
 #include "server/accounts/login/login_follower.h"
 #include "server/accounts/login/login_name.h"
+#include "server/admin/admin_arg.h"
 #include "server/admin/admin_command.h"
 #include "server/admin/admin_preview.h"
 
@@ -166,6 +167,78 @@ void admin_user_name_provide(struct admin_call *call, struct slice names,
 	flow_start(&provision->flow, &table, provided);
 }
 
+/* ---- a name in a renamed domain ---- */
+
+/* Empty unless the name logs in as a user who has another. */
+static struct slice present_name(const struct settings *settings,
+				 struct store_txn *txn, struct slice typed)
+{
+	struct arena arena = { 0 };
+	struct slice name = user_names_current(settings, txn, typed, &arena);
+	struct directory_user user;
+	bool found = !slice_eq(name, typed) &&
+		     user_names_resolve(settings, txn, name, &user);
+
+	arena_fini(&arena);
+	return found ? user.name : SLICE_NONE;
+}
+
+static bool is_user(const struct admin_arg *arg, const char *key,
+		    struct slice noun)
+{
+	if (strcmp(key, "name") != 0)
+		return strcmp(key, "user") == 0;
+	return slice_eq(noun, SLICE_LIT("user")) ||
+	       (arg->value && strcmp(arg->value, "USER") == 0);
+}
+
+void admin_user_name_follow(const struct settings *settings,
+			    struct store_txn *txn,
+			    const struct admin_command *command, json_t *args)
+{
+	/*
+	 * A script that clears away the old names must remove nobody. The
+	 * others are about the name itself, or a login at another server.
+	 */
+	const struct slice exact = SLICE_LIT(
+		"user.remove user.erase user.rename user.add user.test "
+		"explain backend migrate reconcile dav");
+	struct slice rest = slice_str(command->name);
+	struct slice noun = slice_cut(&rest, '.');
+
+	if (slice_has_word(exact, slice_str(command->name)) ||
+	    slice_has_word(exact, noun) || json_object_get(args, "shared"))
+		return;
+	for (const struct admin_arg *arg = command->args;
+	     arg && arg->kind != ARG_END; arg++) {
+		const char *key =
+			arg->id == OPT_USER ? "user" : admin_arg_key(arg);
+		struct slice name;
+
+		if (!key || !is_user(arg, key, noun))
+			continue;
+		name = present_name(settings, txn,
+				    field_slice(json_object_get(args, key)));
+		if (name.len > 0)
+			field_set(args, key, name);
+	}
+}
+
+static void fail_unknown(struct admin_call *call, struct slice typed)
+{
+	struct slice name =
+		present_name(call->node->settings, call->txn, typed);
+
+	if (name.len > 0 && admin_may_reach(&call->caller, call->txn, name))
+		admin_fail(call, ERR_NOTFOUND,
+			   "user \"%.*s\" is now \"%.*s\"; this command needs "
+			   "that name",
+			   SLICE_FMT(typed), SLICE_FMT(name));
+	else
+		admin_fail(call, ERR_NOTFOUND, "user \"%.*s\" does not exist",
+			   SLICE_FMT(typed));
+}
+
 /* ---- a user who exists ---- */
 
 static bool stand_in(struct admin_call *call)
@@ -193,8 +266,7 @@ static void find_user(struct admin_call *call)
 		typed = buf_slice(prepared);
 	if (!user_names_resolve(call->node->settings, call->txn, typed, user) &&
 	    !stand_in(call)) {
-		admin_fail(call, ERR_NOTFOUND, "user \"%.*s\" does not exist",
-			   SLICE_FMT(typed));
+		fail_unknown(call, typed);
 	} else if (id != 0 && id != user->id) {
 		admin_fail(call, ERR_NOTFOUND, "\"%.*s\": " ADMIN_OTHER_USER,
 			   SLICE_FMT(typed));

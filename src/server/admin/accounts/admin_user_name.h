@@ -9,6 +9,14 @@
 #define ADMIN_NO_ACCOUNT ((uint64_t)INT64_MAX) /* no row has this user id */
 
 /*
+ * A user's name in a renamed domain still logs in, so most commands take it.
+ * This puts the present name into `args`. It must precede any check of rights.
+ */
+void admin_user_name_follow(const struct settings *settings,
+			    struct store_txn *txn,
+			    const struct admin_command *command, json_t *args);
+
+/*
  * Replaces the argument by the stored spelling of that user, then continues at
  * `next` with call->user and call->txn. The call fails if there is no such
  * user, or if the name could mean either of two users. A user of an account

@@ -11,6 +11,7 @@
 #include "node/core/account_bounds.h"
 #include "node/core/node.h"
 #include "node/settings/user_names.h"
+#include "server/admin/accounts/admin_user_name.h"
 #include "server/admin/admin_audit.h"
 #include "server/admin/admin_command.h"
 #include "server/core/json/json_fields.h"
@@ -225,11 +226,16 @@ static enum err check_route(struct flow *flow, struct store_txn *txn)
 static enum err check_args(struct flow *flow, struct store_txn *txn)
 {
 	struct api_call *call = flow->owner;
+	const struct admin_command *command =
+		admin_command_find(call->route->command);
 	struct api_scope scope;
 	enum err err = check_token(call, txn, &scope);
 
 	if (err)
 		return err;
+	if (command)
+		admin_user_name_follow(flow->node->settings, txn, command,
+				       call->args);
 	if (!api_scope_allows_args(&scope, call->args))
 		return ERR_DENIED;
 	call->caller = (struct admin_caller){
