@@ -83,6 +83,31 @@ def a_session_must_log_in_again_after_a_change() -> None:
 
 
 @test
+def the_count_outlasts_a_rename() -> None:
+    with one_node(Relay(), tune=",sending_limit=2") as node:
+        add_users(node, JANE)
+        assert rcpt(node, JANE) == rcpt(node, JANE) == "DUNNO"
+        node.ctl("domain", "rename", "example.org", "example.com")
+        assert "jane@example.com" in warning(node)
+        assert JANE not in warning(node)
+        assert smtp_login(node, JANE)
+        assert rcpt(node, "jane@example.com").startswith("450 4.7.1 ")
+        node.verify()
+
+
+@test
+def an_erasure_forgets_a_former_name() -> None:
+    joan = "joan@example.org"
+    with one_node(Relay()) as node:
+        add_users(node, JANE)
+        node.ctl("user", "rename", JANE, joan)
+        assert rcpt(node, JANE, sender="").startswith("421 ")
+        node.ctl("user", "erase", joan)
+        assert rcpt(node, JANE, sender="") == "DUNNO"
+        assert rcpt(node, joan, sender="").startswith("421 ")
+
+
+@test
 def a_rename_or_removal_lets_no_locked_session_send() -> None:
     with one_node(Relay()) as node:
         add_users(node, JANE, JOHN)

@@ -502,6 +502,7 @@ static void write_user(struct directory_apply *a, const struct user_renaming *r)
 	directory_history_get(a->txn, r->user.id, &history);
 	history.former_name = r->command.from;
 	directory_history_put(a->txn, a->scratch, r->user.id, &history);
+	sending_rename(a, r->command.from, r->command.to);
 	sending_take_name(a, r->command.to, r->user.id);
 	sending_end_name(a, r->command.from);
 	directory_event(a, DIRECTORY_EVENT_USER, r->user.id, r->command.from);

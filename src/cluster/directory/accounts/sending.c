@@ -152,6 +152,31 @@ void sending_drop(struct store_txn *txn, struct slice name)
 	drop_name(txn, REACHED, name);
 }
 
+static void move_name(struct directory_apply *a, uint64_t kind,
+		      struct slice from, struct slice to)
+{
+	struct store_key key;
+	struct counts counts;
+
+	for (uint64_t hour = 0; seek_row(a->txn, kind, &hour, &key); hour++) {
+		key = name_key(kind, hour, from);
+		if (!ROW_GET(a->txn, TABLE, store_key_slice(&key),
+			     counts_fields, &counts))
+			continue;
+		store_del(a->txn, TABLE, store_key_slice(&key));
+		key = name_key(kind, hour, to);
+		ROW_PUT(a->txn, a->scratch, TABLE, store_key_slice(&key),
+			counts_fields, counts);
+	}
+}
+
+void sending_rename(struct directory_apply *a, struct slice from,
+		    struct slice to)
+{
+	move_name(a, COUNTS, from, to);
+	move_name(a, REACHED, from, to);
+}
+
 static void expire(struct store_txn *txn, uint64_t kind, uint64_t now,
 		   uint64_t kept)
 {
@@ -221,7 +246,7 @@ void sending_end_logins(struct directory_apply *a, uint64_t user_id)
 	directory_history_put(a->txn, a->scratch, user_id, &history);
 }
 
-/* A hash, as the row outlasts an erasure. */
+/* A hash, as an erasure may not know all names that its user has had. */
 static struct store_key ended_key(uint64_t hour, struct slice name)
 {
 	char hash[sizeof("0123456789abcdef")];
@@ -257,6 +282,16 @@ void sending_end_name(struct directory_apply *a, struct slice name)
 	ROW_PUT(a->txn, a->scratch, TABLE, store_key_slice(&key), counts_fields,
 		none);
 	expire(a->txn, ENDED, hour, FENCE_HOURS);
+}
+
+void sending_forget_name(struct store_txn *txn, struct slice name)
+{
+	struct store_key key;
+
+	for (uint64_t hour = 0; seek_row(txn, ENDED, &hour, &key); hour++) {
+		key = ended_key(hour, name);
+		store_del(txn, TABLE, store_key_slice(&key));
+	}
 }
 
 void sending_take_name(struct directory_apply *a, struct slice name,

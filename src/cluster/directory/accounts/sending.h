@@ -88,6 +88,13 @@ void sending_end_name(struct directory_apply *a, struct slice name);
 void sending_take_name(struct directory_apply *a, struct slice name,
 		       uint64_t user_id);
 
+/* Deletes the hash that sending_end_name has left. */
+void sending_forget_name(struct store_txn *txn, struct slice name);
+
+/* The counts replace those that an earlier user of the name `to` has left. */
+void sending_rename(struct directory_apply *a, struct slice from,
+		    struct slice to);
+
 /* Deletes all counts of this name. */
 void sending_drop(struct store_txn *txn, struct slice name);
 

@@ -258,6 +258,9 @@ static void end_deletion(struct directory_apply *a, struct erasure *erasure)
 	while (people_list_next(&rest, &name)) {
 		if (name.len <= NAMES_USER_MAX)
 			sending_drop(a->txn, name);
+		/* The last name stays as proof, so its sessions stay ended. */
+		if (!slice_eq(name, erasure->name))
+			sending_forget_name(a->txn, name);
 		if (roster_name_ok(name))
 			undo_alias_forget(a, name);
 	}
