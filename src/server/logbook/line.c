@@ -53,6 +53,7 @@ static const struct {
 	{ WORD("action"), FIELD_IS_FIXED },
 	{ WORD("command"), FIELD_IS_FIXED },
 	{ WORD("result"), FIELD_IS_FIXED },
+	{ WORD("within"), FIELD_IS_DOMAIN },
 };
 
 enum logbook_class logbook_class_of(struct slice event)
@@ -150,10 +151,10 @@ static bool take_subject(struct logbook_line *line, size_t i, uint8_t separator)
 static void find_subject(struct logbook_line *line, uint8_t separator)
 {
 	/* The first of these fields that has a name. */
-	static const char *const keys[][3] = {
+	static const char *const keys[][4] = {
 		[LOGBOOK_MAIL] = { "user", "recipient" },
 		[LOGBOOK_FOLDER] = { "owner", "mailbox" },
-		[LOGBOOK_CHANGE] = { "user", "name", "mailbox" },
+		[LOGBOOK_CHANGE] = { "user", "name", "mailbox", "within" },
 		[LOGBOOK_ACCESS] = { "recipient", "user", "to" },
 	};
 	const char *const *key = keys[line->class];

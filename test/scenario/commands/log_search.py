@@ -266,7 +266,7 @@ def a_history_that_was_deleted_is_missed() -> None:
             for path in folder.glob(pattern):
                 path.unlink()
             node.start()
-            done = node.run_ctl("log", "search", "--user", JANE)
+            done = node.run_ctl("log", "search", "--address", JANE)
             assert done.returncode == (pattern != "none"), (pattern, done)
             node.stop()
         node.start()
@@ -332,8 +332,7 @@ def the_history_has_no_text_of_mail_and_no_password() -> None:
         assert values(search(node, "--event", "login_failed"), "user") == [
             "(unknown)", "(unknown)", "(unknown)@a.test", JANE]
         assert "tumour" not in json.dumps(search(node))
-        assert "(unknown)" in node.ctl("log", "search", "--user",
-                                       "nobody")["warning"]
+        assert "(unknown)" in shortfall(node, "--user", "nobody")
 
 
 @test
@@ -397,6 +396,38 @@ def a_domain_finds_only_its_own() -> None:
         node.ctl("domain", "rename", "a.test", "c.test", "--yes")
         for path in "/log", "/users/janet@c.test/log":
             assert values(seen(token, path, event="delivery"), "user") == [JANE]
+
+
+@test
+def a_mistake_does_not_look_like_no_events() -> None:
+    with murder.Node() as node:
+        for user in JANE, "joe":
+            node.user(user)
+        deliver(node, "one")
+        for _ in range(2):  # the first search is no event of that user
+            assert "has no account" in shortfall(node, "--user", "jnae@a.test")
+        for address in "example.net", "@example.net":
+            assert "is no address" in shortfall(node, "--address", address)
+        for address in "joe", "nobody@example.net":
+            assert not search(node, "--address", address)
+        assert not search(node, "--user", JANE, "--event", "login")
+        node.ctl("user", "remove", JANE)
+        assert search(node, "--user", JANE)
+
+
+@test
+def a_domain_finds_its_commands_that_name_nobody() -> None:
+    with with_api(murder.Node(settings="admin_page = true;")) as node:
+        for user in JANE, BOB:
+            node.user(user)
+            node.ctl("domain", "add", user.split("@")[1])
+            node.ctl("domain", "grant", user.split("@")[1], user)
+        api = log_in(node, JANE)
+        seen(api)
+        last = seen(api, event="admin")[-1]["fields"]
+        assert (last["caller"], last["command"]) == (
+            "admin:" + JANE, "log.search"), last
+        assert "a.test" not in json.dumps(seen(log_in(node, BOB)))
 
 
 @test

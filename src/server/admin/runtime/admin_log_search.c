@@ -119,6 +119,7 @@ struct search {
 
 	size_t sent;
 	uint64_t gaps;
+	uint64_t searches; /* lines of this command itself */
 	json_t *items;
 };
 
@@ -258,6 +259,8 @@ static struct flow_next send_rows(struct flow *flow)
 		json_t *item = event_row_json(&search->rows.at[search->sent]);
 
 		search->gaps += field_is(item, "event", "history_gap");
+		search->searches += field_is(json_object_get(item, "fields"),
+					     "command", "log.search");
 		field_append(search->items, item);
 	}
 	if (end == count)
@@ -317,6 +320,28 @@ static json_t *describe_members(struct admin_call *call, uint64_t *since_ms_r)
 	return nodes;
 }
 
+/* A mistyped name must not look like "nothing has happened". */
+static void doubt_names(struct admin_call *call)
+{
+	const struct search *search = call->state;
+	const struct log_conditions *conditions = &search->conditions;
+	bool is_empty = search->rows.count == search->gaps + search->searches;
+
+	admin_shortfall(call, "incomplete",
+			is_empty && conditions->is_odd_address,
+			"\"%.*s\" is no address; give a whole one, such as "
+			"jane@example.org",
+			SLICE_FMT(admin_text_or_none(call, "mail_address")));
+	if (conditions->user.len == 0 || conditions->user_id)
+		return;
+	admin_shortfall(call, "incomplete", is_empty,
+			"user \"%.*s\" has no account and no such event; check "
+			"the name",
+			SLICE_FMT(conditions->user));
+	admin_warn(call, "failed logins of a name without an account "
+			 "are kept as user=" LOGBOOK_UNKNOWN);
+}
+
 static void report(struct admin_call *call)
 {
 	const struct search *search = call->state;
@@ -337,9 +362,7 @@ static void report(struct admin_call *call)
 			"lines may be missing, as only %d repeats of a login "
 			"or refusal are kept in an hour",
 			LOGBOOK_REPEATS_MAX);
-	if (search->conditions.user.len > 0 && !search->conditions.user_id)
-		admin_warn(call, "failed logins of a name without an account "
-				 "are kept as user=" LOGBOOK_UNKNOWN);
+	doubt_names(call);
 	admin_shortfall(
 		call, "incomplete",
 		is_truncated && !json_object_get(call->args, "limit"),

@@ -150,6 +150,23 @@ static void read_user(struct admin_call *call,
 	}
 }
 
+static void read_address(struct admin_call *call,
+			 struct log_conditions *conditions)
+{
+	struct slice address = admin_text_or_none(call, "mail_address");
+	size_t at = slice_find(address, '@');
+	struct directory_user user;
+
+	if (address.len == 0)
+		return;
+	add_names(call, conditions, BY_ADDRESS, address);
+	conditions->is_odd_address =
+		(at == 0 || at + 1 >= address.len) &&
+		!(logbook_find_account(call->node->settings, call->txn, address,
+				       &user) &&
+		  admin_may_reach(&call->caller, call->txn, user.name));
+}
+
 /* Lines have a folder as its owner sees it, or by its internal name. */
 static void read_folder(struct admin_call *call,
 			struct log_conditions *conditions)
@@ -258,7 +275,6 @@ bool log_conditions_read(struct admin_call *call,
 			 struct log_conditions *conditions)
 {
 	struct logbook_query *query = &conditions->query;
-	struct slice address = admin_text_or_none(call, "mail_address");
 	struct slice id = admin_text_or_none(call, "message-id");
 
 	if (!check_texts(call) || !read_events(call, conditions))
@@ -271,8 +287,7 @@ bool log_conditions_read(struct admin_call *call,
 	conditions->message_id = id;
 	read_user(call, conditions);
 	read_folder(call, conditions);
-	if (address.len > 0)
-		add_names(call, conditions, BY_ADDRESS, address);
+	read_address(call, conditions);
 	if (conditions->name_count > LOG_SEARCH_NAMES_MAX)
 		return admin_fail(call, ERR_LIMIT,
 				  "the domain has too many former names "

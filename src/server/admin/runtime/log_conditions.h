@@ -14,7 +14,8 @@
 struct log_conditions {
 	struct logbook_query query;
 	struct slice user;
-	uint64_t user_id; /* if the user has an account */
+	uint64_t user_id;    /* if the user has an account */
+	bool is_odd_address; /* neither local@domain, nor a user's name */
 	struct slice message_id;
 	uint64_t uid;
 	struct slice events;
