@@ -296,7 +296,7 @@ limit they are dropped, and an error line later says how many.
 	- *repeated*: the same, with a password that has just failed for this user. Logged at
 	  level "info", within the limit of *event=refused*
 	- *second_factor*: the password is right, but the code is wrong or used
-	- *disabled*: the account is disabled
+	- *disabled*, *locked*: the account is disabled, or locked by *user lock*
 	- *protocol_disabled*: this protocol is turned off for the user
 	- *app_password_protocol*: the application password is for other protocols
 	- *identity_changed*: the account source may have given this name to another person

@@ -197,6 +197,36 @@ def a_lock_stops_a_message_that_the_relay_is_taking() -> None:
 
 
 @test
+def a_failed_login_says_that_the_user_is_locked() -> None:
+    with one_node(Relay()) as node:
+        add_users(node, JANE, JOHN)
+        node.ctl("user", "lock", JANE)
+        node.ctl("user", "set", JOHN, "--disable")
+        for name, reason in (JANE, "locked"), (JOHN, "disabled"):
+            assert Client(node).login(name, PASSWORD % name).startswith("NO")
+            await_events(node, 1, event="login_failed", user=name,
+                         reason=reason)
+
+
+@test
+def the_queue_of_a_dormant_user_is_held() -> None:
+    relay = Relay(running=False)
+    with one_node(relay) as node:
+        add_users(node, JANE)
+        submit(node, JANE, 1)
+        node.ctl("user", "remove", JANE)
+        node.ctl("mailbox", "undelete", "--user", JANE)
+        relay.start()
+        node.ctl("queue", "flush")
+        until(lambda: [one["error"] for one in queue(node)] == [
+            "the user is dormant"])
+        assert not relay.received
+        node.ctl("user", "set", JANE, "--wake")
+        until(lambda: node.ctl("queue", "flush")["total"] == 0)
+        assert recipients(relay) == ["r0"]
+
+
+@test
 def the_queue_of_a_disabled_user_is_held() -> None:
     for tune in "", ",feature_level=26":
         relay = Relay(running=False)
@@ -237,7 +267,7 @@ def a_message_that_bounces_during_a_removal_is_removed() -> None:
             await_events(leader, 1, event="outgoing", kind="bounce")
         finally:
             asked.process.send_signal(signal.SIGCONT)
-        removal.result()
+        assert removal.result()["removed"] == 1, removal.result()
         assert not queue(leader)
 
 

@@ -191,6 +191,7 @@ static struct flow_next list_next(struct flow *flow)
 		(uint32_t)json_integer_value(json_array_get(visit->groups, 0));
 	json_array_remove(visit->groups, 0);
 	visit->id = 0;
+	visit->is_past_end = false;
 	if (visit->probe_err)
 		return admin_refuse(
 			flow, visit->probe_err,
@@ -221,6 +222,7 @@ static struct flow_next list_more(struct flow *flow)
 
 	if (!may_have_more(visit))
 		return flow_go(flow, LIST);
+	visit->is_past_end |= json_array_size(page) < QUEUE_LIST_MAX;
 	visit->id = id_of(json_array_get(page, json_array_size(page) - 1));
 	return admin_mail_read(flow, &visit->mail, visit->group,
 			       json_pack("[I]", (json_int_t)visit->id), NOTE);
@@ -238,6 +240,10 @@ static void note_message(struct queue_visit *visit, json_t *message)
 {
 	bool is_of_site = field_flag(message, "of_site");
 
+	/* The message that it replaces has been counted. */
+	if (visit->is_past_end &&
+	    field_is(message, "kind", outbox_kind_name(OUTBOX_BOUNCE)))
+		return;
 	visit->total++;
 	visit->of_site += is_of_site;
 	visit->sending += !is_of_site && field_flag(message, "sending");

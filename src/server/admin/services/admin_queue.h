@@ -43,8 +43,9 @@ struct queue_visit {
 	/* private */
 	enum queue_task task;
 	uint32_t group;
-	uint64_t id; /* of the one message, or the last one listed */
-	size_t done; /* messages of the page that are changed */
+	uint64_t id;      /* of the one message, or the last one listed */
+	size_t done;      /* messages of the page that are changed */
+	bool is_past_end; /* the page is newer than the group's listing */
 	struct admin_mail mail;
 	struct group_probe probe;
 	json_t *groups;     /* those that are left */

@@ -448,7 +448,7 @@ static enum verdict judge_owner(struct attempt *attempt, struct store_txn *txn)
 	if (!has_name && !undo_user_find(txn, entry->owner.id, &user))
 		return judge_count(attempt, txn, entry->owner.name);
 	if (account_is_dormant(txn, &user))
-		return because(attempt, IS_REFUSED, SENDER_NOT_ABLE);
+		return because(attempt, MUST_WAIT, "the user is dormant");
 	if (!account_is_able(txn, &user, ACCOUNT_QUEUES))
 		return because(attempt, MUST_WAIT, "the user is disabled");
 	if (!account_is_able(txn, &user, ACCOUNT_SENDS))

@@ -440,7 +440,8 @@ static struct flow_next decide(struct flow *flow)
 	if (!check->right)
 		return fail(check, ERR_AUTH, "credentials");
 	if (!check->enabled)
-		return fail(check, ERR_DISABLED, "disabled");
+		return fail(check, ERR_DISABLED,
+			    check->is_locked ? "locked" : "disabled");
 	if (check->forbidden) {
 		client_login_forbidden(link_of(check), check->attempt.user,
 				       buf_slice(&check->target_name),

@@ -42,6 +42,7 @@ struct check {
 	bool distrusts_backend;
 	bool has_own_password;
 	bool enabled;
+	bool is_locked; /* why it is not enabled */
 	struct buf name;
 	struct login_user user; /* borrows `name` */
 	struct auth_keys keys;

@@ -457,6 +457,7 @@ enum err login_check_load(struct flow *flow, struct store_txn *txn)
 	buf_set(&check->actor, found ? row.name : names.actor);
 	check->user = (struct login_user){ 0 };
 	check->attempt.user = names.actor;
+	check->is_locked = found && row.locked;
 	if (check->known) {
 		buf_set(&check->name, row.name);
 		check->user = (struct login_user){
