@@ -271,6 +271,16 @@ static struct slice first_names(struct slice names)
 	return names;
 }
 
+/* ERR_BUSY: a move may carry kept mail into a group that has been scanned. */
+static enum err find_move(struct flow *flow unused_arg, struct store_txn *txn)
+{
+	struct directory_move move;
+
+	return directory_move_find(txn, directory_first_open_move(txn), &move)
+		       ? ERR_BUSY
+		       : ERR_NONE;
+}
+
 /* Outgoing mail and uploads stay behind when a user moves. */
 static struct flow_next erase_root(struct flow *flow)
 {
@@ -279,7 +289,12 @@ static struct flow_next erase_root(struct flow *flow)
 		erasures->erasure.id, first_names(erasures->unsent),
 		buf_slice(&erasures->from)
 	};
+	enum err err = erasures->erasure.step == ERASURE_DELETING
+			       ? flow_read(flow, 0, find_move)
+			       : ERR_NONE;
 
+	if (err) /* the end of the move begins the scans anew */
+		return flow_end(flow, err == ERR_BUSY ? ERR_NONE : err);
 	if (erasures->group_at < erasures->groups.count)
 		return flow_propose(flow,
 				    erasures->groups.at[erasures->group_at],

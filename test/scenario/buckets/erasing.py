@@ -422,6 +422,27 @@ def what_the_user_did_in_other_accounts_goes_unless_it_is_held() -> None:
 
 
 @test
+def an_erasure_waits_for_the_move_of_kept_mail() -> None:
+    with murder.Node(
+            settings='mail_groups = 2; store = { keep_expunged = "7d"; };',
+            env={"MURDER_TUNE": "user_move_batch=2"}) as node:
+        node.user(JANE)
+        target = 3 - node.user(KIM)
+        node.ctl("mailbox", "acl", "--user", KIM, "INBOX", JANE, "lrswite")
+        assert sieve_site.send(node, murder.message(1), KIM) == ["250"]
+        with node.imap(KIM) as imap:
+            ok(imap.select("INBOX"))
+            for _ in range(10):
+                ok(imap.copy("1:*", "INBOX"))
+        with node.imap(JANE) as imap:
+            expunge(imap, "Other Users/kim", "1")
+        node.ctl("user", "move", "--no-wait", KIM, str(target))
+        node.ctl("user", "erase", JANE)
+        assert node.ctl("user", "show", KIM)["group"] == target
+        assert deleters(node, KIM) == [("(an erased user)", False)]
+
+
+@test
 def a_leaver_whose_address_the_user_has_stays_a_deleter() -> None:
     with murder.Node(settings='store = { keep_expunged = "7d"; };') as node:
         for user in JANE, KIM, LEE:
