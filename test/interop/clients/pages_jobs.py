@@ -36,6 +36,7 @@ from page_steps import (
     set_value,
     with_pages,
 )
+from polling import until
 
 test = murder.Tests()
 
@@ -249,6 +250,28 @@ def users_are_sorted_and_filtered_by_size() -> None:
         page.run("document.querySelector('[name=larger]').dispatchEvent("
                  "new Event('input', { bubbles: true }))")
         rows(JOE)
+
+
+@test
+def users_are_listed_while_a_mail_group_is_down() -> None:
+    nodes = cluster.Cluster(3, SETTINGS + "mail_groups = 1;")
+    node = with_pages(nodes[0])
+    with nodes, browser.Browser() as page:
+        nodes.user(JANE)
+        open_admin(page, node, "domains")
+        for other in nodes[1], nodes[2]:
+            nodes[0].ctl("node", "set-roles", other.name, "frontend,backend")
+        until(lambda: [one["node"] for one
+                       in node.status()["cluster_groups"][0]["replicas"]
+                       if one["is"] == "voter"] == [1])
+        node.user(JOE)
+        for other in nodes[1], nodes[2]:
+            other.kill()
+        until(lambda: node.try_ctl("quota", "list")[1]["unknown"])
+        go(page, "users")
+        assert "Unknown" in shown(page, "tr", JOE)
+        shown(page, "#view", "usage of some users")
+        assert JANE in page.texts("td a")
 
 
 @test

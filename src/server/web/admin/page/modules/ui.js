@@ -382,7 +382,12 @@ export async function list({ route, columns, none, title, buttons, search, typed
   place.values.forEach((value, i) => { inputs[i][stateKey(inputs[i])] = value; });
   if (controls) controls.addEventListener("input", () => {
     clearTimeout(timer);
-    timer = setTimeout(turnTo, TYPING_MS, [undefined]);
+    content.ariaBusy = "true"; // its rows are about to be replaced
+    const mine = setTimeout(async () => {
+      await turnTo([undefined]);
+      if (mine === timer) content.ariaBusy = null;
+    }, TYPING_MS);
+    timer = mine;
   });
   await (follows ? reload() : load());
   if (follows) keepCurrent(content, reload);
