@@ -22,7 +22,7 @@
 #include "io/sandbox/sandbox.h"
 #include "io/sys.h"
 
-#define PROGRAM_FILES_MAX 16
+#define PROGRAM_FILES_MAX TUNED(sandbox_program_files, 16)
 
 static const int harmless[] = {
 	SCMP_SYS(alarm),         SCMP_SYS(brk),

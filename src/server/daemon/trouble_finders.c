@@ -43,6 +43,7 @@
 #include "server/core/conn/server.h"
 #include "server/protocols/dav/schedule/scheduler.h"
 #include "server/mail/events/event_sender.h"
+#include "server/mail/search/document_text.h"
 #include "server/protocols/lmtp/lmtp_service.h"
 #include "server/core/settings/settings_watch.h"
 #include "server/mail/sieve/sender.h"

@@ -152,7 +152,8 @@ def words_in_documents_are_found():
         status = node.ctl("index", "update")
         assert [file.name for file in texts(node)] == list("234567")
         assert status["bytes"] == sum(f.stat().st_size for f in texts(node))
-        assert status["unread_documents"] == 0
+        assert status["unread_documents"] == status["messages"] == 0
+        assert "small folders need no index" in node.ctl_text("index", "status")
         site.reload_with(node, "index = true", "index = false")
         assert found(client, "contract") == []
         until(lambda: not Path(node.data, "search").exists())
@@ -282,6 +283,10 @@ def limits_keep_the_text_so_far():
                 "above DOCUMENTS_TEXT_MAX", "above DOCUMENTS_MAX"]
 
 
+def has_trouble(node):
+    return any(one["kind"] == "pdf_reader" for one in node.status()["troubles"])
+
+
 @test
 def without_confinement_no_pdf_is_read():
     if not murder.has_faults():
@@ -297,6 +302,25 @@ def without_confinement_no_pdf_is_read():
                 pdfs, [2])
             assert ("PDF files are not searched" in node.ctl_text(
                 "index", "status")) == (not pdfs)
+            assert has_trouble(node) == (not pdfs)
+
+
+@test
+def a_reader_that_cannot_start_gives_no_verdict():
+    """With three descriptors, it cannot load its libraries."""
+    if not murder.has_faults():
+        return
+    tune = {"MURDER_TUNE": "planted_bugs=0,sandbox_program_files=3"}
+    with murder.Node(settings=site.ON, env=tune) as node:
+        node.user("john")
+        client = site.login(node)
+        load(client, MAIL[:1])
+        assert found_or_unavailable(client) is None and not texts(node)
+        until(lambda: has_trouble(node))
+        node.stop()
+        node.start(env={"MURDER_TUNE": ""})
+        assert found(site.login(node), "muller") == [1]
+        assert not has_trouble(node)
 
 
 def can_confine():

@@ -6,6 +6,7 @@
 
 #include <inttypes.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <unistd.h>
 
 #include "base/log_event.h"
@@ -22,6 +23,11 @@
 /* Without them, pdftotext silently leaves out East Asian text. */
 #define POPPLER_CMAPS "/usr/share/poppler/cMap"
 
+#define SOUND_PDF                                                \
+	"%PDF-1.4\n1 0 obj<</Type/Catalog/Pages 2 0 R>>endobj\n" \
+	"2 0 obj<</Type/Pages/Kids[3 0 R]/Count 1>>endobj\n"     \
+	"3 0 obj<</Type/Page/Parent 2 0 R>>endobj\ntrailer<</Root 1 0 R>>\n"
+
 #define PIECE ((size_t)256 * 1024)
 
 /* tidy: allow globals: the machine's programs are the same for all nodes */
@@ -29,6 +35,7 @@ static struct {
 	pthread_once_t once;
 	bool is_read;
 	bool has_cmaps;
+	atomic_bool is_broken; /* it has failed on SOUND_PDF */
 } pdf = { .once = PTHREAD_ONCE_INIT };
 
 static void look_for_pdftotext(void)
@@ -51,6 +58,18 @@ int document_text_origin(void)
 bool document_text_is_searched(const struct search_index *index)
 {
 	return index && index_is_enabled(index);
+}
+
+void document_text_describe_trouble(const struct node *node, struct buf *out)
+{
+	if (!document_text_is_searched(search_index_of(node)))
+		return;
+	if (!document_text_reads_pdf())
+		buf_add_str(out, "searches find no text in PDF files: "
+				 "pdftotext is missing, or cannot be confined");
+	else if (pdf.is_broken)
+		buf_add_str(out, "searches that meet a new PDF file fail: "
+				 "pdftotext does not work");
 }
 
 /* ---- extracting ---- */
@@ -119,6 +138,24 @@ static bool is_unwanted(void *arg)
 	return how->is_unwanted && how->is_unwanted(how->arg);
 }
 
+static bool take_nothing(void *arg unused_arg, struct slice result unused_arg)
+{
+	return true;
+}
+
+/* Asked after a failure: only if so is the document to blame. */
+static bool pdftotext_works(void)
+{
+	return !sandbox_run(&(struct sandbox_call){
+		.kind = &mail_pdf_job,
+		.input = SLICE_LIT(SOUND_PDF),
+		.result_max = PIECE,
+		.more_cpu_ms = DOCUMENTS_CPU_MS,
+		.is_trial = true,
+		.take = take_nothing,
+	});
+}
+
 static enum err run_job(struct extraction *x, const struct job_kind *kind)
 {
 	struct sandbox_outcome outcome = { .reason = NULL };
@@ -136,6 +173,13 @@ static enum err run_job(struct extraction *x, const struct job_kind *kind)
 	});
 
 	x->cpu_ms += outcome.cpu_ms;
+	if (kind == &mail_pdf_job && err != ERR_CANCELLED) {
+		bool is_broken = err && !pdftotext_works();
+
+		pdf.is_broken = is_broken;
+		if (is_broken)
+			return ERR_UNAVAILABLE;
+	}
 	return outcome.reason ? leave_unread(x, outcome.reason) : err;
 }
 

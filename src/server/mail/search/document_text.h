@@ -14,6 +14,7 @@
 /* No further document of a message is begun after this much CPU time. */
 #define DOCUMENTS_CPU_MS 5000
 
+struct node;
 struct search_index;
 
 /* Whether fuzzy searches see documents. `index` may be NULL. Any thread. */
@@ -21,6 +22,9 @@ bool document_text_is_searched(const struct search_index *index);
 
 /* Whether this node reads PDF files. It does not change while it runs. */
 bool document_text_reads_pdf(void);
+
+/* The trouble pdf_reader. */
+void document_text_describe_trouble(const struct node *node, struct buf *out);
 
 /* Stands for what this node can read. Text of another origin is outdated. */
 int document_text_origin(void);
