@@ -66,12 +66,10 @@ static void ranges_replace(struct uidset *set, size_t from, size_t to,
 	set->count = from + count + behind;
 }
 
-/* Index of the first range that ends at `uid` or behind it, or count. */
-static size_t ranges_find(const struct uidset *set, uint32_t uid)
+/* As uidset_find, if the result is known to be from `low` to `high`. */
+static size_t ranges_bisect(const struct uidset *set, size_t low, size_t high,
+			    uint32_t uid)
 {
-	size_t low = 0;
-	size_t high = set->count;
-
 	while (low < high) {
 		size_t middle = low + (high - low) / 2;
 
@@ -81,6 +79,24 @@ static size_t ranges_find(const struct uidset *set, uint32_t uid)
 			high = middle;
 	}
 	return low;
+}
+
+static size_t ranges_find(const struct uidset *set, uint32_t uid)
+{
+	return ranges_bisect(set, 0, set->count, uid);
+}
+
+size_t uidset_find(const struct uidset *set, size_t at, uint32_t uid)
+{
+	size_t high = at;
+
+	for (size_t step = 1; high < set->count && set->ranges[high].last < uid;
+	     step *= 2) {
+		at = high + 1;
+		high += step;
+	}
+	return ranges_bisect(set, at, high < set->count ? high : set->count,
+			     uid);
 }
 
 /* Index of the first range that starts behind `uid`, or count. */
@@ -225,9 +241,9 @@ void uidset_intersect(struct uidset *set, const struct uidset *other)
 		if (both.first <= both.last)
 			ranges_append(&result, both);
 		if (a.last < b.last)
-			i++;
+			i = uidset_find(set, i + 1, b.first);
 		else
-			j++;
+			j = uidset_find(other, j + 1, a.first);
 	}
 	take_result(set, &result);
 }

@@ -37,9 +37,15 @@ void uidset_remove(struct uidset *set, uint32_t first, uint32_t last);
 void uidset_add_set(struct uidset *set, const struct uidset *other);
 void uidset_remove_set(struct uidset *set, const struct uidset *other);
 
-/* Keeps what is in both. */
+/* Keeps what is in both. The time depends on the smaller set. */
 void uidset_intersect(struct uidset *set, const struct uidset *other);
 void uidset_copy(struct uidset *to, const struct uidset *from);
+
+/*
+ * The index of the first range from `at` on that ends at `uid` or after it, or
+ * the count. The time grows with the logarithm of the distance.
+ */
+size_t uidset_find(const struct uidset *set, size_t at, uint32_t uid);
 
 /* Membership, and equality as sets. */
 bool uidset_has(const struct uidset *set, uint32_t uid);

@@ -168,7 +168,11 @@ struct mailgroup_walk {
 	struct store_txn *txn;
 	uint64_t mailbox;
 	uint64_t user;
-	uint32_t last;
+	uint32_t uidnext;
+	struct uid_range range; /* that is being read */
+	struct uidset uids;     /* borrowed */
+	size_t next;            /* of its ranges, the one after `range` */
+	uint32_t expected;      /* read-ahead is decided up to this UID */
 	unsigned parts;
 	struct store_cursor state;
 	struct store_cursor fixed;
@@ -180,6 +184,15 @@ struct mailgroup_walk {
 void mailgroup_walk_begin(struct mailgroup_walk *walk, struct store_txn *txn,
 			  uint64_t mailbox, uint64_t user, uint32_t first,
 			  uint32_t last, unsigned parts);
+
+/*
+ * The same for the messages of `uids` from the UID `from` on. The set is
+ * borrowed until the end of the walk. A gap without messages costs no seek.
+ */
+void mailgroup_walk_begin_set(struct mailgroup_walk *walk,
+			      struct store_txn *txn, uint64_t mailbox,
+			      uint64_t user, const struct uidset *uids,
+			      uint32_t from, unsigned parts);
 bool mailgroup_walk_next(struct mailgroup_walk *walk,
 			 struct mailgroup_row *row_r);
 void mailgroup_walk_end(struct mailgroup_walk *walk);

@@ -9,6 +9,7 @@
 
 #include <stdlib.h>
 
+#include "base/compare.h"
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_bits.h"
 #include "cluster/mailgroup/mailgroup_changes.h"
@@ -17,7 +18,11 @@
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "store/tables/read_ahead.h"
 
-#define WALK_EXPECTS_FROM 8 /* UIDs; fewer share a leaf or two */
+/* So many UIDs share a leaf or two, and to pass them costs less than a seek. */
+#define WALK_NEARBY 8
+
+/* Ranges that one request for read-ahead may cover. */
+#define WALK_EXPECTED_RANGES_MAX 256
 
 /* ---- STATUS, SELECT ---- */
 
@@ -161,29 +166,53 @@ bool mailgroup_row_find(struct store_txn *txn, uint64_t mailbox, uint64_t user,
 	return found;
 }
 
-/* A walk without a last UID may end anywhere, so nothing is expected of it. */
-static void walk_seek(struct store_cursor *cursor, uint64_t mailbox,
-		      uint32_t first, uint32_t last)
+static void walk_seek(struct mailgroup_walk *walk)
 {
-	struct store_key from = mailgroup_message_key(mailbox, first);
+	struct store_key key =
+		mailgroup_message_key(walk->mailbox, walk->range.first);
 
-	if (last != UINT32_MAX && last > first &&
-	    last - first >= WALK_EXPECTS_FROM) {
-		struct store_key to = mailgroup_message_key(mailbox, last);
-
-		store_cursor_expect(cursor, store_key_slice(&from),
-				    store_key_slice(&to));
-	}
-	store_cursor_seek(cursor, store_key_slice(&from));
+	if ((walk->parts & MAILGROUP_STATE) != 0)
+		store_cursor_seek(&walk->state, store_key_slice(&key));
+	if ((walk->parts & MAILGROUP_FIXED) != 0)
+		store_cursor_seek(&walk->fixed, store_key_slice(&key));
 }
 
-void mailgroup_walk_begin(struct mailgroup_walk *walk, struct store_txn *txn,
-			  uint64_t mailbox, uint64_t user, uint32_t first,
-			  uint32_t last, unsigned parts)
+/*
+ * Requests the leaves of the range and of those that follow it closely. A walk
+ * without a last UID may end anywhere, so nothing is expected of it.
+ */
+static void walk_expect(struct mailgroup_walk *walk)
 {
-	struct store_key key = mailgroup_message_key(mailbox, first);
-	struct slice prefix =
-		slice_first(store_key_slice(&key), sizeof(mailbox));
+	size_t end = walk->next + WALK_EXPECTED_RANGES_MAX;
+	uint32_t last = walk->range.last;
+	uint32_t more = last - walk->range.first; /* UIDs after the first */
+	struct store_key from;
+	struct store_key to;
+
+	for (size_t i = walk->next;
+	     i < end && i < walk->uids.count &&
+	     walk->uids.ranges[i].first - last <= WALK_NEARBY;
+	     i++) {
+		last = walk->uids.ranges[i].last;
+		more += last - walk->uids.ranges[i].first + 1;
+	}
+	walk->expected = last;
+	if (last == UINT32_MAX || last <= walk->range.first ||
+	    more < WALK_NEARBY)
+		return;
+	from = mailgroup_message_key(walk->mailbox, walk->range.first);
+	to = mailgroup_message_key(walk->mailbox, last);
+	store_cursor_expect(&walk->state, store_key_slice(&from),
+			    store_key_slice(&to));
+	store_cursor_expect(&walk->fixed, store_key_slice(&from),
+			    store_key_slice(&to));
+}
+
+/* The cursor of a part that is not wanted stays closed. */
+static void walk_open(struct mailgroup_walk *walk, struct store_txn *txn,
+		      uint64_t mailbox, uint64_t user, unsigned parts)
+{
+	struct store_key prefix = mailgroup_number_key(mailbox);
 	struct mailgroup_mailbox row;
 
 	(void)mailgroup_mailbox_get(txn, mailbox, &row);
@@ -191,18 +220,50 @@ void mailgroup_walk_begin(struct mailgroup_walk *walk, struct store_txn *txn,
 		.txn = txn,
 		.mailbox = mailbox,
 		.user = mailgroup_reader(&row, user),
-		.last = last < row.uidnext ? last : row.uidnext - 1,
+		.uidnext = row.uidnext,
 		.parts = parts,
 		.seen_chunk = UINT32_MAX,
 	};
-	store_cursor_init(&walk->state, txn, MAILGROUP_TABLE_STATE);
-	store_cursor_init(&walk->fixed, txn, MAILGROUP_TABLE_FIXED);
-	store_cursor_bound(&walk->state, prefix);
-	store_cursor_bound(&walk->fixed, prefix);
 	if ((parts & MAILGROUP_STATE) != 0)
-		walk_seek(&walk->state, mailbox, first, last);
+		store_cursor_init(&walk->state, txn, MAILGROUP_TABLE_STATE);
 	if ((parts & MAILGROUP_FIXED) != 0)
-		walk_seek(&walk->fixed, mailbox, first, last);
+		store_cursor_init(&walk->fixed, txn, MAILGROUP_TABLE_FIXED);
+	store_cursor_bound(&walk->state, store_key_slice(&prefix));
+	store_cursor_bound(&walk->fixed, store_key_slice(&prefix));
+}
+
+void mailgroup_walk_begin(struct mailgroup_walk *walk, struct store_txn *txn,
+			  uint64_t mailbox, uint64_t user, uint32_t first,
+			  uint32_t last, unsigned parts)
+{
+	walk_open(walk, txn, mailbox, user, parts);
+	walk->range = (struct uid_range){ first, last };
+	walk_expect(walk);
+	walk_seek(walk);
+}
+
+/* Takes the next range that ends at `uid` or after it; false: there is none. */
+static bool walk_next_range(struct mailgroup_walk *walk, uint32_t uid)
+{
+	walk->next = uidset_find(&walk->uids, walk->next, uid);
+	if (walk->next == walk->uids.count)
+		return false;
+	walk->range = walk->uids.ranges[walk->next++];
+	walk->range.first = max_u32(walk->range.first, uid);
+	if (walk->range.first > walk->expected)
+		walk_expect(walk);
+	return true;
+}
+
+void mailgroup_walk_begin_set(struct mailgroup_walk *walk,
+			      struct store_txn *txn, uint64_t mailbox,
+			      uint64_t user, const struct uidset *uids,
+			      uint32_t from, unsigned parts)
+{
+	walk_open(walk, txn, mailbox, user, parts);
+	walk->uids = *uids;
+	if (walk_next_range(walk, from))
+		walk_seek(walk);
 }
 
 void mailgroup_walk_end(struct mailgroup_walk *walk)
@@ -234,15 +295,38 @@ static bool walk_uid(struct mailgroup_walk *walk,
 	return cursor->valid &&
 	       mailgroup_take_message_key(walk->txn, cursor->key, &mailbox,
 					  uid_r) &&
-	       mailbox == walk->mailbox && *uid_r <= walk->last;
+	       mailbox == walk->mailbox && *uid_r < walk->uidnext;
+}
+
+/* Passes the rows that are not wanted; false: no wanted one is left. */
+static bool walk_find(struct mailgroup_walk *walk, uint32_t *uid_r)
+{
+	const struct store_cursor *cursor = (walk->parts & MAILGROUP_STATE) != 0
+						    ? &walk->state
+						    : &walk->fixed;
+
+	while (walk_uid(walk, cursor, uid_r)) {
+		if (*uid_r > walk->range.last && !walk_next_range(walk, *uid_r))
+			return false;
+		if (*uid_r >= walk->range.first)
+			return true;
+		if (walk->range.first - *uid_r > WALK_NEARBY) {
+			walk_seek(walk);
+			continue;
+		}
+		if (walk->state.valid)
+			store_cursor_next(&walk->state);
+		if (walk->fixed.valid)
+			store_cursor_next(&walk->fixed);
+	}
+	return false;
 }
 
 static bool walk_state(struct mailgroup_walk *walk, struct mailgroup_row *row_r)
 {
 	struct mailgroup_state state;
 
-	if (!walk_uid(walk, &walk->state, &row_r->uid) ||
-	    !mailgroup_state_of_value(walk->txn, &walk->state.value, &state))
+	if (!mailgroup_state_of_value(walk->txn, &walk->state.value, &state))
 		return false;
 	fill_state(row_r, &state, walk_seen(walk, row_r->uid));
 	store_cursor_next(&walk->state);
@@ -253,8 +337,7 @@ static bool walk_fixed(struct mailgroup_walk *walk, struct mailgroup_row *row_r)
 {
 	struct mailgroup_fixed fixed;
 
-	if (!walk_uid(walk, &walk->fixed, &row_r->uid) ||
-	    !mailgroup_fixed_of_value(walk->txn, &walk->fixed.value, &fixed))
+	if (!mailgroup_fixed_of_value(walk->txn, &walk->fixed.value, &fixed))
 		return false;
 	fill_fixed(row_r, &fixed);
 	store_cursor_next(&walk->fixed);
@@ -270,15 +353,15 @@ bool mailgroup_walk_next(struct mailgroup_walk *walk,
 
 	memset(row_r, 0,
 	       offsetof(struct mailgroup_row, keywords) + KEYWORD_SET_HEAD);
-	if (state && !walk_state(walk, row_r))
+	if (!walk_find(walk, &row_r->uid))
 		return false;
-	if (!fixed)
-		return state;
-	uid = row_r->uid;
-	if (!walk_fixed(walk, row_r))
-		return state && row_want(walk->txn, false);
 	/* Both tables have the same messages. */
-	return !state || row_want(walk->txn, row_r->uid == uid);
+	if (state && fixed &&
+	    !row_want(walk->txn,
+		      walk_uid(walk, &walk->fixed, &uid) && uid == row_r->uid))
+		return false;
+	return (!state || walk_state(walk, row_r)) &&
+	       (!fixed || walk_fixed(walk, row_r));
 }
 
 /* ---- CONDSTORE and QRESYNC ---- */

@@ -107,6 +107,24 @@ Test(uidset, positions)
 	uidset_fini(&set);
 }
 
+Test(uidset, a_range_is_found_from_any_start)
+{
+	struct uidset set = { 0 };
+
+	for (uint32_t uid = 3; uid <= 120; uid += 3)
+		uidset_add(&set, uid, uid + 1);
+	for (size_t at = 0; at <= set.count; at++) {
+		size_t want = at;
+
+		for (uint32_t uid = 0; uid < 130; uid++) {
+			if (want < set.count && set.ranges[want].last < uid)
+				want++;
+			cr_assert_eq(uidset_find(&set, at, uid), want);
+		}
+	}
+	uidset_fini(&set);
+}
+
 Test(uidset, a_set_may_be_combined_with_itself)
 {
 	struct uidset set = set_of("1:3,7");

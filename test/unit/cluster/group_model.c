@@ -780,6 +780,44 @@ static void compare_rows(struct store_txn *txn, const struct model_box *box,
 	mem_free(keywords);
 }
 
+/* A random set: with runs and gaps of all lengths, and UIDs without mail. */
+static void compare_some_rows(struct model *model, struct store_txn *txn,
+			      const struct model_box *box)
+{
+	unsigned parts = 1 + (unsigned)draw(model, 2);
+	uint32_t from =
+		(uint32_t)draw(model, 1) * (uint32_t)draw(model, box->uidnext);
+	uint32_t spread = 1u << draw(model, 5);
+	struct uidset uids = { 0 };
+	struct mailgroup_walk walk;
+	struct mailgroup_row row;
+
+	for (uint32_t uid = 1; uid < box->uidnext + 2 * spread;) {
+		uint32_t last = uid + (uint32_t)draw(model, spread);
+
+		if (draw(model, 1))
+			uidset_add(&uids, uid, last);
+		uid = last + 1;
+	}
+	mailgroup_walk_begin_set(&walk, txn, box->id, users[0], &uids, from,
+				 parts);
+	for (unsigned i = 0; i < box->count; i++) {
+		const struct model_message *want = &box->messages[i];
+
+		if (want->uid < from || !uidset_has(&uids, want->uid))
+			continue;
+		cr_assert(mailgroup_walk_next(&walk, &row));
+		cr_assert_eq(row.uid, want->uid);
+		cr_assert_eq(row.modseq,
+			     parts & MAILGROUP_STATE ? want->modseq : 0);
+		cr_assert_eq(row.size,
+			     parts & MAILGROUP_FIXED ? size_of(want->body) : 0);
+	}
+	cr_assert_not(mailgroup_walk_next(&walk, &row));
+	mailgroup_walk_end(&walk);
+	uidset_fini(&uids);
+}
+
 static void compare_status(struct store_txn *txn, const struct model_box *box,
 			   unsigned user)
 {
@@ -865,6 +903,7 @@ void model_compare(struct model *model)
 			compare_status(txn, box, user);
 			compare_rows(txn, box, user);
 		}
+		compare_some_rows(model, txn, box);
 		compare_sets(txn, box, draw(model, box->highestmodseq));
 	}
 	for (uint64_t root = 1; root <= 3; root++) {

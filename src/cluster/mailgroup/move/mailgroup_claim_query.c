@@ -105,24 +105,19 @@ mailgroup_messages(struct store_txn *txn, uint64_t mailbox, uint64_t user,
 		arena, (size_t)uidset_size(uids), sizeof(*messages));
 	struct mailgroup_keywords *table =
 		ARENA_NEW(arena, struct mailgroup_keywords);
+	struct mailgroup_walk walk;
 	struct mailgroup_row row;
 
 	*count_r = 0;
 	mailgroup_keywords_get(txn, mailbox, table);
-	for (size_t i = 0; i < uids->count; i++) {
-		struct mailgroup_walk walk;
-
-		mailgroup_walk_begin(&walk, txn, mailbox, user,
-				     uids->ranges[i].first,
-				     uids->ranges[i].last,
-				     MAILGROUP_STATE | MAILGROUP_FIXED);
-		while (mailgroup_walk_next(&walk, &row)) {
-			messages[(*count_r)++] =
-				message_of(&row, table, left_out, arena);
-			uidset_add(uids_r, row.uid, row.uid);
-		}
-		mailgroup_walk_end(&walk);
+	mailgroup_walk_begin_set(&walk, txn, mailbox, user, uids, 1,
+				 MAILGROUP_STATE | MAILGROUP_FIXED);
+	while (mailgroup_walk_next(&walk, &row)) {
+		messages[(*count_r)++] =
+			message_of(&row, table, left_out, arena);
+		uidset_add(uids_r, row.uid, row.uid);
 	}
+	mailgroup_walk_end(&walk);
 	return messages;
 }
 

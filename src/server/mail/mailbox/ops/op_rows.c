@@ -5,6 +5,7 @@
  * copies what it gives. With CHANGEDSINCE, the MODSEQ index names the rows
  * unless there are so many changes that a scan is cheaper.
  */
+#include "base/compare.h"
 #include "base/fault.h"
 #include "cluster/mailgroup/mailgroup_changes.h"
 #include "node/objects/object_heads.h"
@@ -45,9 +46,17 @@ static bool is_full(const struct rows_op *op, const struct imap_ask_rows *ask)
 	       op->octets >= IMAP_ROWS_OCTETS_MAX;
 }
 
-/* Rows of one range; false: the answer is full. */
-static bool fill_range(struct rows_op *op, struct store_txn *txn,
-		       uint32_t first, uint32_t last)
+/* The first UID of the set at or above `from`; 0: none. */
+static uint32_t next_uid(const struct uidset *uids, uint32_t from)
+{
+	size_t at = uidset_find(uids, 0, from);
+
+	return at < uids->count ? max_u32(uids->ranges[at].first, from) : 0;
+}
+
+/* Reads `uids` from ask->next on, and advances that. */
+static void fill_set(struct rows_op *op, struct store_txn *txn,
+		     const struct uidset *uids)
 {
 	struct imap_ask_rows *ask = rows_ask(&op->op);
 	unsigned parts =
@@ -56,8 +65,10 @@ static bool fill_range(struct rows_op *op, struct store_txn *txn,
 	struct mailgroup_row row;
 	struct buf previewed = { 0 };
 
-	mailgroup_walk_begin(&walk, txn, ask->mailbox_id,
-			     op->op.access->user.id, first, last, parts);
+	op->left = ROWS_SCAN_MAX;
+	mailgroup_walk_begin_set(&walk, txn, ask->mailbox_id,
+				 op->op.access->user.id, uids, ask->next,
+				 parts);
 	while (!is_full(op, ask) && mailgroup_walk_next(&walk, &row)) {
 		op->left--;
 		ask->next = row.uid + 1;
@@ -76,40 +87,13 @@ static bool fill_range(struct rows_op *op, struct store_txn *txn,
 	}
 	mailgroup_walk_end(&walk);
 	buf_fini(&previewed);
-	return !is_full(op, ask);
+	ask->next = is_full(op, ask) ? next_uid(uids, ask->next) : 0;
 }
 
-/* The first UID of the set at or above `from`; 0: none. */
-static uint32_t next_uid(const struct uidset *uids, uint32_t from)
+/* The size of the set, but at most `limit`. */
+static uint64_t size_up_to(const struct uidset *uids, uint64_t limit)
 {
-	for (size_t i = 0; i < uids->count; i++)
-		if (uids->ranges[i].last >= from)
-			return uids->ranges[i].first > from
-				       ? uids->ranges[i].first
-				       : from;
-	return 0;
-}
-
-/* Reads `uids` from ask->next on, and advances that. */
-static void fill_set(struct rows_op *op, struct store_txn *txn,
-		     const struct uidset *uids)
-{
-	struct imap_ask_rows *ask = rows_ask(&op->op);
-	uint32_t from = ask->next;
-
-	op->left = ROWS_SCAN_MAX;
-	for (size_t i = 0; i < uids->count; i++) {
-		uint32_t first = uids->ranges[i].first;
-		uint32_t last = uids->ranges[i].last;
-
-		if (last < from)
-			continue;
-		if (!fill_range(op, txn, first > from ? first : from, last)) {
-			ask->next = next_uid(uids, ask->next);
-			return;
-		}
-	}
-	ask->next = 0;
+	return uids->count < limit ? min_u64(uidset_size(uids), limit) : limit;
 }
 
 /* False: there are more changes than `limit`, or than messages to scan. */
@@ -118,13 +102,11 @@ static bool fill_changed(struct rows_op *op, struct store_txn *txn,
 {
 	const struct imap_ask_rows *ask = rows_ask(&op->op);
 	struct uidset changed = { 0 };
-	uint64_t size;
 
 	if (ask->changed_since == 0)
 		return false;
-	size = uidset_size(ask->uids);
 	if (!mailgroup_try_changed(txn, ask->mailbox_id, ask->changed_since,
-				   size < limit ? size : limit, &changed))
+				   size_up_to(ask->uids, limit), &changed))
 		return false;
 	uidset_intersect(&changed, ask->uids);
 	fill_set(op, txn, &changed);
@@ -203,7 +185,7 @@ static struct flow_next read_rows(struct flow *flow)
 	struct imap_op *op = flow->owner;
 
 	rows_ask(flow->owner)->count = 0; /* of an earlier attempt */
-	if (uidset_size(rows_ask(flow->owner)->uids) > ROWS_ON_LOOP)
+	if (size_up_to(rows_ask(op)->uids, ROWS_ON_LOOP + 1) > ROWS_ON_LOOP)
 		return imap_op_on_worker(flow, rows_work, FLOW_DONE);
 	op->rows_key = rows_key(rows_ask(op));
 	return imap_op_read_small(flow, copy_rows, FLOW_DONE);

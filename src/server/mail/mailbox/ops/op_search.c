@@ -245,9 +245,8 @@ static bool judge(struct search_op *op, struct mailgroup_row *stored)
 	return true;
 }
 
-/* Rows first..last, until the slice is used up: false. */
-static bool search_range(struct search_op *op, struct store_txn *txn,
-			 uint32_t first, uint32_t last, unsigned *left)
+/* Goes on with the candidates, until the slice is used up. */
+static void search_slice_rows(struct search_op *op, struct store_txn *txn)
 {
 	struct imap_ask_search *ask = search_ask(&op->op);
 	unsigned parts = MAILGROUP_STATE | (imap_search_wants(ask->program)
@@ -255,19 +254,17 @@ static bool search_range(struct search_op *op, struct store_txn *txn,
 						    : 0u);
 	struct mailgroup_walk walk;
 	struct mailgroup_row row;
+	unsigned left = SLICE_ROWS;
 	bool more = true;
 
-	mailgroup_walk_begin(&walk, txn, ask->view->mailbox_id,
-			     op->op.access->user.id, first, last, parts);
+	mailgroup_walk_begin_set(&walk, txn, ask->view->mailbox_id,
+				 op->op.access->user.id, op->candidates,
+				 op->from, parts);
 	while (more && mailgroup_walk_next(&walk, &row))
-		more = judge(op, &row) && --*left > 0 && !is_slice_over(op);
+		more = judge(op, &row) && --left > 0 && !is_slice_over(op);
 	mailgroup_walk_end(&walk);
-	return more;
-}
-
-static uint64_t scan_cost(const struct uidset *uids)
-{
-	return uidset_size(uids) + (uint64_t)uids->count * ROWS_PER_SEEK;
+	if (more)
+		op->from = 0;
 }
 
 static void find_possible(struct search_op *op, struct store_txn *txn)
@@ -294,8 +291,6 @@ static void find_possible(struct search_op *op, struct store_txn *txn)
 		uidset_remove_set(&op->possible, &uids);
 	}
 	uidset_fini(&uids);
-	if (scan_cost(&op->possible) > scan_cost(ask->uids))
-		uidset_copy(&op->possible, ask->uids);
 }
 
 /* False: the slice has ended first. */
@@ -316,25 +311,6 @@ static bool narrow(struct search_op *op, struct store_txn *txn)
 					 : &op->possible;
 	while (!op->candidates && !is_slice_over(op));
 	return op->candidates != NULL;
-}
-
-static void search_slice_rows(struct search_op *op, struct store_txn *txn)
-{
-	const struct uidset *uids = op->candidates;
-	unsigned left = SLICE_ROWS;
-
-	for (size_t i = 0; i < uids->count; i++) {
-		const struct uid_range *range = &uids->ranges[i];
-
-		if (range->last < op->from)
-			continue;
-		if (!search_range(op, txn,
-				  range->first > op->from ? range->first
-							  : op->from,
-				  range->last, &left))
-			return;
-	}
-	op->from = 0;
 }
 
 static enum err read_slice(struct flow *flow, struct store_txn *txn)

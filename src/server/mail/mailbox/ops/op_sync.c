@@ -34,22 +34,20 @@ static void sync_fill(struct sync_op *op, struct store_txn *txn)
 {
 	struct imap_ask_sync *ask = sync_ask(&op->op);
 	uint64_t count = uidset_size(&op->changed);
+	struct mailgroup_walk walk;
 	struct mailgroup_row row;
 
 	ask->changed = arena_zalloc(ask->ask.arena, (size_t)count + 1,
 				    sizeof(*ask->changed));
-	for (size_t i = 0; i < op->changed.count; i++) {
-		const struct uid_range *range = &op->changed.ranges[i];
-		struct mailgroup_walk walk;
-
-		mailgroup_walk_begin(&walk, txn, ask->view->mailbox_id,
-				     op->op.access->user.id, range->first,
-				     range->last, MAILGROUP_STATE);
-		while (mailgroup_walk_next(&walk, &row))
-			mailbox_row_copy(&row, ask->ask.arena,
-					 &ask->changed[ask->changed_count++]);
-		mailgroup_walk_end(&walk);
-	}
+	if (count == 0)
+		return;
+	mailgroup_walk_begin_set(&walk, txn, ask->view->mailbox_id,
+				 op->op.access->user.id, &op->changed, 1,
+				 MAILGROUP_STATE);
+	while (mailgroup_walk_next(&walk, &row))
+		mailbox_row_copy(&row, ask->ask.arena,
+				 &ask->changed[ask->changed_count++]);
+	mailgroup_walk_end(&walk);
 }
 
 /* UIDs in both views whose flags may have changed for the user. */
