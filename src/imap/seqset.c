@@ -2,9 +2,8 @@
  * Sequence sets: reading, resolving against a view, writing.
  *
  * The happy path is one range or a few, read in one pass into the arena. "*"
- * is kept as 0. Resolving sequence numbers walks the ranges of the view once
- * for each range of the set, by rank; a number above the count is the only
- * failure.
+ * is kept as 0. Sequence numbers are resolved by the UIDs at the ends of each
+ * range; a number above the count is the only failure.
  */
 #include "imap/seqset.h"
 
@@ -126,18 +125,18 @@ void imap_seqset_numbers(const struct imap_seqset *set, uint32_t star,
 	mem_free(ranges);
 }
 
-/* `saved` without what has left the view. */
-static void add_saved(const struct uidset *view, const struct uidset *saved,
+/* Adds what of `named` is in the view. */
+static void add_known(const struct uidset *view, const struct uidset *named,
 		      struct uidset *uids)
 {
-	struct uidset still = { 0 };
+	struct uidset known = { 0 };
 
-	if (saved == NULL)
+	if (named == NULL)
 		return;
-	uidset_copy(&still, saved);
-	uidset_intersect(&still, view);
-	uidset_add_set(uids, &still);
-	uidset_fini(&still);
+	uidset_copy(&known, named);
+	uidset_intersect(&known, view);
+	uidset_add_set(uids, &known);
+	uidset_fini(&known);
 }
 
 static uint64_t range_size(struct uid_range range)
@@ -145,62 +144,31 @@ static uint64_t range_size(struct uid_range range)
 	return (uint64_t)range.last - range.first + 1;
 }
 
-/* A range of a view, and how many UIDs are in the ranges before it. */
-struct cursor {
-	size_t at;
-	uint64_t before;
-};
-
-/*
- * Adds the UIDs of the positions `want` (1-based, inside the view). Called
- * with rising positions: the cursor goes on where it stood.
- */
-static void add_positions(const struct uidset *view, struct cursor *cursor,
-			  struct uid_range want, struct uidset *uids)
-{
-	for (; cursor->at < view->count; cursor->at++) {
-		struct uid_range range = view->ranges[cursor->at];
-		uint64_t end = cursor->before + range_size(range);
-		uint64_t low = (uint64_t)want.first - 1;
-		uint64_t high = want.last < end ? want.last : end;
-
-		if (low < cursor->before)
-			low = cursor->before;
-		low -= cursor->before;
-		high -= cursor->before;
-		if (low < high)
-			uidset_add(uids, range.first + (uint32_t)low,
-				   range.first + (uint32_t)high - 1);
-		if (want.last <= end)
-			return;
-		cursor->before = end;
-	}
-}
-
 enum err imap_seqset_resolve_seqs(const struct imap_seqset *set,
-				  const struct uidset *view,
+				  const struct imap_view *view,
 				  const struct uidset *saved,
 				  struct uidset *uids)
 {
-	uint64_t count = uidset_size(view);
-	struct cursor cursor = { 0, 0 };
 	struct uidset seqs = { 0 };
+	struct uidset named = { 0 };
 
 	if (set->saved) {
-		add_saved(view, saved, uids);
+		add_known(&view->uids, saved, uids);
 		return ERR_NONE;
 	}
 	for (size_t i = 0; i < set->count; i++) {
-		struct uid_range range =
-			concrete(set->ranges[i], (uint32_t)count);
+		struct uid_range range = concrete(set->ranges[i], view->count);
 
-		if (range.first == 0 || range.last > count)
+		if (range.first == 0 || range.last > view->count)
 			return ERR_SYNTAX;
 	}
-	if (count > 0)
-		imap_seqset_numbers(set, (uint32_t)count, &seqs);
+	if (view->count > 0)
+		imap_seqset_numbers(set, view->count, &seqs);
 	for (size_t i = 0; i < seqs.count; i++)
-		add_positions(view, &cursor, seqs.ranges[i], uids);
+		uidset_add(&named, imap_view_uid(view, seqs.ranges[i].first),
+			   imap_view_uid(view, seqs.ranges[i].last));
+	add_known(&view->uids, &named, uids);
+	uidset_fini(&named);
 	uidset_fini(&seqs);
 	return ERR_NONE;
 }
@@ -212,14 +180,13 @@ void imap_seqset_resolve_uids(const struct imap_seqset *set,
 	struct uidset named = { 0 };
 
 	if (set->saved) {
-		add_saved(view, saved, uids);
+		add_known(view, saved, uids);
 		return;
 	}
 	if (view->count == 0)
 		return;
 	imap_seqset_numbers(set, view->ranges[view->count - 1].last, &named);
-	uidset_intersect(&named, view);
-	uidset_add_set(uids, &named);
+	add_known(view, &named, uids);
 	uidset_fini(&named);
 }
 

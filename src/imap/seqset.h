@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "base/uidset.h"
+#include "imap/session/view.h"
 
 /* Ranges of one set: as many as fit in 1 MiB, at two bytes each. */
 #define IMAP_SEQSET_MAX (512 * 1024)
@@ -52,7 +53,6 @@ void imap_seqset_numbers(const struct imap_seqset *set, uint32_t star,
 /*
  * The UIDs of the view that a set of *sequence numbers* names.
  *
- *   view   UIDs of the messages, in the order in which they are counted
  *   saved  the set behind "$"; what is no longer in the view is left out
  *   uids   gets the UIDs (added); owned by the caller
  *
@@ -60,7 +60,7 @@ void imap_seqset_numbers(const struct imap_seqset *set, uint32_t star,
  * in an empty mailbox (RFC 9051 section 9, seq-number).
  */
 must_use enum err imap_seqset_resolve_seqs(const struct imap_seqset *set,
-					   const struct uidset *view,
+					   const struct imap_view *view,
 					   const struct uidset *saved,
 					   struct uidset *uids);
 

@@ -127,7 +127,7 @@ static void open_fields(struct codec *codec, struct imap_ask_open *open)
 }
 
 /* The view `*now`, by the UIDs that have gone and come since `then`. */
-static void difference_fields(struct codec *codec, const struct imap_view *then,
+static void difference_fields(struct codec *codec, struct imap_view *then,
 			      struct imap_view **now)
 {
 	struct imap_view read = { 0 };
@@ -135,7 +135,7 @@ static void difference_fields(struct codec *codec, const struct imap_view *then,
 	struct uidset gone = { 0 };
 	struct uidset come = { 0 };
 
-	if (!codec_decodes(codec)) {
+	if (!codec_decodes(codec) && !imap_view_shares_uids(then, fields)) {
 		uidset_copy(&gone, &then->uids);
 		uidset_remove_set(&gone, &fields->uids);
 		uidset_copy(&come, &fields->uids);
@@ -145,7 +145,9 @@ static void difference_fields(struct codec *codec, const struct imap_view *then,
 	codec_var32(codec, &fields->uidnext);
 	channel_owned_uids(codec, &gone);
 	channel_owned_uids(codec, &come);
-	if (codec_decodes(codec)) {
+	if (codec_decodes(codec) && gone.count == 0 && come.count == 0) {
+		*now = imap_view_advance(then, read.modseq, read.uidnext);
+	} else if (codec_decodes(codec)) {
 		uidset_copy(&read.uids, &then->uids);
 		uidset_remove_set(&read.uids, &gone);
 		uidset_add_set(&read.uids, &come);

@@ -12,6 +12,14 @@
 /* Rows that a worker reads in one transaction. */
 #define MAILGROUP_SCAN_MAX 16384
 
+/*
+ * Has each change since the mailbox had this HIGHESTMODSEQ taken a higher one,
+ * and each new message a new UID? Staged mail may have done neither. False also
+ * if that is no longer known.
+ */
+bool mailgroup_continues(struct store_txn *txn, uint64_t mailbox,
+			 uint64_t modseq);
+
 /* Adds the UIDs of messages with a MODSEQ above `since`. */
 must_use bool mailgroup_try_changed(struct store_txn *txn, uint64_t mailbox,
 				    uint64_t since, uint64_t limit,

@@ -440,6 +440,16 @@ static bool try_changed(struct store_txn *txn, uint64_t mailbox, uint64_t since,
 	return count <= limit;
 }
 
+/* Each command for staged mail raises the floor to HIGHESTMODSEQ. */
+bool mailgroup_continues(struct store_txn *txn, uint64_t mailbox,
+			 uint64_t modseq)
+{
+	struct mailgroup_mailbox row;
+
+	return mailgroup_mailbox_get(txn, mailbox, &row) &&
+	       row.vanished_floor < modseq && modseq <= row.highestmodseq;
+}
+
 bool mailgroup_try_changed(struct store_txn *txn, uint64_t mailbox,
 			   uint64_t since, uint64_t limit,
 			   struct uidset *uids_r)

@@ -179,7 +179,7 @@ bool batch_resolve(const struct imap_session *session,
 	uidset_clear(uids);
 	if (entry->command->uid)
 		imap_seqset_resolve_uids(set, &view->uids, saved, uids);
-	else if (imap_seqset_resolve_seqs(set, &view->uids, saved, uids))
+	else if (imap_seqset_resolve_seqs(set, view, saved, uids))
 		uidset_clear(uids);
 	*total += uidset_size(uids);
 	if (*total > BATCH_MESSAGES_MAX)

@@ -888,12 +888,12 @@ struct slice imap_session_user(const struct imap_session *session)
 bool session_resolve(struct imap_session *session,
 		     const struct imap_seqset *set, struct uidset *uids)
 {
-	const struct uidset *view = &session->mailbox.view->uids;
+	const struct imap_view *view = session->mailbox.view;
 	const struct uidset *saved = &session->mailbox.saved;
 
 	*uids = (struct uidset){ 0 };
 	if (session->command->uid) {
-		imap_seqset_resolve_uids(set, view, saved, uids);
+		imap_seqset_resolve_uids(set, &view->uids, saved, uids);
 		return true;
 	}
 	if (imap_seqset_resolve_seqs(set, view, saved, uids) == ERR_NONE)

@@ -189,9 +189,10 @@ static bool write_item(struct imap_session *session,
 
 static void begin_row(struct imap_session *session)
 {
-	const struct session_fetch *fetch = session->fetch;
-	uint32_t seq = imap_view_seq(session->mailbox.view,
-				     fetch->rows[fetch->row].uid);
+	struct session_fetch *fetch = session->fetch;
+	uint32_t seq =
+		imap_view_next_seq(session->mailbox.view, &fetch->view_at,
+				   fetch->rows[fetch->row].uid);
 
 	imap_begin_numbered(&session->out, seq, "FETCH (");
 }
@@ -337,6 +338,7 @@ static void rows_answered(struct imap_session *session)
 	fetch->row_count = answer->count;
 	fetch->next = answer->next;
 	fetch->row = 0;
+	fetch->view_at = 0;
 	if (fetch->seen.last_uid != 0)
 		end_slice_at(fetch, fetch->seen.last_uid);
 	else if (fetch_seen_begin(session, marked))

@@ -101,6 +101,7 @@ struct session_fetch {
 	uint64_t found;      /* rows that came */
 	uint32_t next;       /* UID where the next slice begins; 0: none */
 	uint32_t slice_from;
+	size_t view_at; /* for imap_view_next_seq, within a slice */
 	struct fetch_seen seen;
 
 	struct arena rows_arena; /* of one slice */

@@ -158,23 +158,42 @@ static void tell_changed(struct imap_session *session,
 
 /* ---- the new view ---- */
 
-/* `old` with what is new behind it: for when expunges must wait. */
-static struct imap_view *grown(const struct imap_view *old,
-			       const struct imap_view *now)
+/* Finds what has gone and come. True: expunges are held back in the view. */
+static bool compare_views(struct imap_session *session, bool may_expunge)
 {
+	struct session_mailbox *mailbox = &session->mailbox;
+	struct session_report *report = &session->report;
+	const struct imap_view *old = mailbox->view;
+	struct imap_view *now = report->now;
 	struct uidset uids = { 0 };
-	struct uidset fresh = { 0 };
-	struct imap_view *view;
+	bool held;
 
-	uidset_copy(&uids, &old->uids);
-	uidset_copy(&fresh, &now->uids);
-	if (old->uidnext > 1)
-		uidset_remove(&fresh, 1, old->uidnext - 1);
-	uidset_add_set(&uids, &fresh);
-	view = imap_view_new(now->mailbox_id, now->modseq, now->uidnext, &uids);
-	uidset_fini(&fresh);
+	uidset_clear(&report->arrived);
+	uidset_clear(&report->gone);
+	if (imap_view_shares_uids(old, now))
+		return false;
+	uidset_copy(&uids, &now->uids);
+	if (may_expunge) {
+		uidset_copy(&report->gone, &old->uids);
+		uidset_remove_set(&report->gone, &now->uids);
+		uidset_remove_set(&mailbox->saved, &report->gone);
+	} else {
+		if (old->uidnext > 1)
+			uidset_remove(&uids, 1, old->uidnext - 1);
+		uidset_add_set(&uids, &old->uids);
+	}
+	if (session->notify || mailbox->contexts) {
+		uidset_copy(&report->arrived, &uids);
+		uidset_remove_set(&report->arrived, &old->uids);
+	}
+	held = !uidset_eq(&uids, &now->uids);
+	if (held) {
+		report->now = imap_view_new(now->mailbox_id, now->modseq,
+					    now->uidnext, &uids);
+		imap_view_unref(&now);
+	}
 	uidset_fini(&uids);
-	return view;
+	return held;
 }
 
 static void take_view(struct imap_session *session)
@@ -184,10 +203,9 @@ static void take_view(struct imap_session *session)
 	session->report.now = NULL;
 	imap_view_unref(&session->mailbox.view);
 	session->mailbox.view = now;
-	if (uidset_size(&now->uids) == session->report.exists)
+	if (now->count == session->report.exists)
 		return;
-	imap_write_number(&session->out, (uint32_t)uidset_size(&now->uids),
-			  "EXISTS");
+	imap_write_number(&session->out, now->count, "EXISTS");
 	session_write_recent(session);
 }
 
@@ -346,6 +364,7 @@ static void tell(struct imap_session *session, bool may_expunge,
 	struct imap_ask_sync *sync = &session->sync;
 	struct session_report *report = &session->report;
 	struct imap_view *now = sync->now;
+	bool held;
 
 	report->view_modseq = mailbox->view->modseq;
 	report->held = batch_hold_expunges(session, &now);
@@ -355,27 +374,14 @@ static void tell(struct imap_session *session, bool may_expunge,
 	if (now->modseq != report->view_modseq)
 		batch_forget_reads(session);
 	tell_flags(session);
-	if (!may_expunge) {
-		struct imap_view *grown_view = grown(mailbox->view, now);
-
-		/* What is held back is told at the next chance. */
-		report->held = !uidset_eq(&grown_view->uids, &now->uids);
-		mailbox->dirty |= report->held;
-		imap_view_unref(&now);
-		now = grown_view;
-	}
 	report->now = now;
+	held = compare_views(session, may_expunge);
+	if (!may_expunge)
+		report->held = held;
+	mailbox->dirty |= held; /* they are told at the next chance */
 	session_take_recent(session, sync->recent, mailbox->view->uidnext,
-			    now->uidnext);
-	if (session->notify || mailbox->contexts) {
-		uidset_copy(&report->arrived, &now->uids);
-		uidset_remove_set(&report->arrived, &mailbox->view->uids);
-	}
-	uidset_copy(&report->gone, &mailbox->view->uids);
-	uidset_remove_set(&report->gone, &now->uids);
-	uidset_remove_set(&mailbox->saved, &report->gone);
-	report->exists =
-		uidset_size(&mailbox->view->uids) - uidset_size(&report->gone);
+			    report->now->uidnext);
+	report->exists = mailbox->view->count - uidset_size(&report->gone);
 	session_contexts_expunge(session, tell_expunged);
 }
 

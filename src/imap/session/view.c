@@ -6,70 +6,76 @@
 #include "base/mem.h"
 #include "base/panic.h"
 
-/* view->ranks counts the messages before each block of so many ranges. */
-#define VIEW_BLOCK 64
-
-static size_t block_count(const struct imap_view *view)
+uint32_t imap_view_next_seq(const struct imap_view *view, size_t *at,
+			    uint32_t uid)
 {
-	return (view->uids.count + VIEW_BLOCK - 1) / VIEW_BLOCK;
-}
+	const struct uid_range *ranges = view->uids.ranges;
 
-/* Borrows from the view. */
-static struct uidset block_of(const struct imap_view *view, size_t block)
-{
-	size_t left = view->uids.count - block * VIEW_BLOCK;
-
-	return (struct uidset){
-		.ranges = view->uids.ranges + block * VIEW_BLOCK,
-		.count = left < VIEW_BLOCK ? left : VIEW_BLOCK,
-	};
-}
-
-static void rank_blocks(struct imap_view *view)
-{
-	view->ranks = mem_zalloc(block_count(view), sizeof(*view->ranks));
-	for (size_t i = 1; i < block_count(view); i++) {
-		struct uidset block = block_of(view, i - 1);
-
-		view->ranks[i] =
-			view->ranks[i - 1] + (uint32_t)uidset_size(&block);
-	}
+	*at = uidset_find(&view->uids, *at, uid);
+	if (*at == view->uids.count)
+		return view->count + 1;
+	return view->ranks[*at] + 1 +
+	       (uid > ranges[*at].first ? uid - ranges[*at].first : 0);
 }
 
 uint32_t imap_view_seq(const struct imap_view *view, uint32_t uid)
 {
-	size_t low = 0;
-	size_t high = block_count(view);
-	struct uidset block;
+	return imap_view_next_seq(view, &(size_t){ 0 }, uid);
+}
 
-	if (!view->ranks)
-		return (uint32_t)uidset_rank(&view->uids, uid) + 1;
+uint32_t imap_view_uid(const struct imap_view *view, uint32_t seq)
+{
+	size_t low = 0;
+	size_t high = view->uids.count;
+
+	MUST(seq > 0 && seq <= view->count);
 	while (high - low > 1) {
 		size_t middle = low + (high - low) / 2;
 
-		if (view->uids.ranges[middle * VIEW_BLOCK].first <= uid)
+		if (view->ranks[middle] < seq)
 			low = middle;
 		else
 			high = middle;
 	}
-	block = block_of(view, low);
-	return view->ranks[low] + (uint32_t)uidset_rank(&block, uid) + 1;
+	return view->uids.ranges[low].first + (seq - 1 - view->ranks[low]);
 }
 
 struct imap_view *imap_view_new(uint64_t mailbox_id, uint64_t modseq,
 				uint32_t uidnext, struct uidset *uids)
 {
-	struct imap_view *view = mem_zalloc(1, sizeof(*view));
+	struct imap_view *view = mem_zalloc(
+		1, sizeof(*view) + uids->count * sizeof(*view->ranks));
 
 	view->refs = 1;
 	view->mailbox_id = mailbox_id;
 	view->modseq = modseq;
 	view->uidnext = uidnext;
 	view->uids = *uids;
+	view->ranks = (uint32_t *)(view + 1);
+	for (size_t i = 0; i < uids->count; i++) {
+		view->ranks[i] = view->count;
+		view->count += uids->ranges[i].last - uids->ranges[i].first + 1;
+	}
 	*uids = (struct uidset){ 0 };
-	if (block_count(view) > 1)
-		rank_blocks(view);
 	return view;
+}
+
+struct imap_view *imap_view_advance(struct imap_view *view, uint64_t modseq,
+				    uint32_t uidnext)
+{
+	struct imap_view *next = mem_alloc(sizeof(*next));
+
+	*next = *view;
+	next->refs = 1;
+	next->modseq = modseq;
+	next->uidnext = uidnext;
+	next->owner = imap_view_ref(view->owner ? view->owner : view);
+	return next;
+}
+
+bool imap_view_shares_uids(const struct imap_view *a, const struct imap_view *b)
+{
+	return a->ranks == b->ranks;
 }
 
 struct imap_view *imap_view_ref(struct imap_view *view)
@@ -88,8 +94,10 @@ void imap_view_unref(struct imap_view **viewp)
 	MUST(view->refs > 0);
 	if (--view->refs > 0)
 		return;
-	uidset_fini(&view->uids);
-	mem_free(view->ranks);
+	if (view->owner)
+		imap_view_unref(&view->owner);
+	else
+		uidset_fini(&view->uids);
 	mem_free(view);
 }
 

@@ -64,8 +64,13 @@ static void check_seqs(const struct imap_seqset *set, const struct uidset *view,
 	uint32_t count = (uint32_t)uidset_size(view);
 	struct uidset found = { 0 };
 	struct uidset back = { 0 };
-	enum err err = imap_seqset_resolve_seqs(set, view, saved, &found);
+	struct imap_view *counted;
+	enum err err;
 
+	uidset_copy(&found, view);
+	counted = imap_view_new(1, 1, 1, &found);
+	err = imap_seqset_resolve_seqs(set, counted, saved, &found);
+	imap_view_unref(&counted);
 	if (set->saved || !goes_beyond(set, count)) {
 		MUST(err == ERR_NONE);
 		for (uint32_t seq = 1; seq <= count; seq++) {

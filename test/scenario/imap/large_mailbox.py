@@ -2,6 +2,7 @@
 """Commands that must not cost by the size of their mailbox."""
 
 import pathlib
+import random
 import re
 
 import cluster
@@ -119,6 +120,138 @@ def expunges_and_changes_at_a_backend_and_a_frontend():
             node.user(user)
             check_expunge(nodes[0], node, user)
             check_changes(node, user)
+        nodes[0].verify()
+
+
+FLAGS = "SEEN", "DELETED", "FLAGGED", "ANSWERED", "DRAFT"
+
+
+class Reader:
+    """A session in john's INBOX, and the UIDs that it has been told of."""
+
+    def __init__(self, node, user, name):
+        self.user = user
+        self.imap = Imap(node.imap_port, user, mailbox=name)
+        self.view = search(self.imap, "ALL")
+
+    def run(self, command, uids):
+        """New messages are taken from `uids`, the mailbox's own."""
+        lines = self.imap.ok(command)
+        for line in lines:
+            if found := re.match(r"\* (\d+) EXPUNGE", line):
+                del self.view[int(found[1]) - 1]
+            elif found := re.match(r"\* (\d+) EXISTS", line):
+                new = int(found[1]) - len(self.view)
+                self.view += uids[len(uids) - new:]
+            elif found := re.match(r"\* (\d+) FETCH .*?UID (\d+)", line):
+                assert self.view[int(found[1]) - 1] == int(found[2]), line
+        return lines
+
+
+class Model:
+    """The flags of each message. \\Seen is stored as the name of its user."""
+
+    def __init__(self, owner, readers):
+        self.owner = owner
+        self.dice = random.Random(1)
+        self.readers = readers
+        self.flags = {uid: set() for uid in readers[0].view}
+
+    def run(self, reader, command):
+        return reader.run(command, list(self.flags))
+
+    def store(self, reader, flag, sign, count):
+        places = self.dice.sample(range(len(reader.view)), count)
+        name = reader.user if flag == "SEEN" else flag
+        for place in places:
+            flags = self.flags.get(reader.view[place], set())
+            (flags.add if sign == "+" else flags.discard)(name)
+        self.run(reader, "STORE %s %sFLAGS (\\%s)"
+                 % (uid_set(place + 1 for place in places), sign, flag))
+
+    def expunge(self, reader):
+        self.flags = {uid: flags for uid, flags in self.flags.items()
+                      if "DELETED" not in flags}
+        self.run(reader, "EXPUNGE")
+
+    def append(self):
+        flag = self.dice.choice(FLAGS[1:])
+        done = self.owner.command(
+            b"APPEND INBOX (\\%s) " % flag.encode() + literal(b"To: b\r\n\r\n"))
+        self.flags[int(re.search(r"APPENDUID \d+ (\d+)", done)[1])] = {flag}
+        for each in self.readers:
+            self.run(each, "NOOP")
+
+    def key(self, reader, depth):
+        """A random search key, and the UIDs that it matches."""
+        kind = self.dice.randrange(9 if depth else 6)
+        everything = set(self.flags)
+        if kind < 4:
+            flag = self.dice.choice(FLAGS)
+            name = reader.user if flag == "SEEN" else flag
+            return flag, {u for u in everything if name in self.flags[u]}
+        if kind == 4:
+            first = self.dice.choice(reader.view)
+            return "UID %d:*" % first, {u for u in everything if u >= first}
+        if kind == 5:
+            return self.dice.choice([("LARGER 1", everything),
+                                     ("MODSEQ 1", everything),
+                                     ("KEYWORD none", set())])
+        (a, left), (b, right) = (self.key(reader, depth - 1) for _ in "ab")
+        return [("NOT " + a, everything - left),
+                (f"OR {a} {b}", left | right),
+                (f"({a} {b})", left & right)][kind - 6]
+
+    def check(self, reader):
+        """These commands leave expunged messages in the view."""
+        for depth in 0, 1, 2, 5:
+            keys, wanted = self.key(reader, depth)
+            line, = (r for r in self.run(reader, "SEARCH " + keys)
+                     if r.startswith("* SEARCH"))
+            assert [reader.view[int(n) - 1] for n in
+                    line.partition("(")[0].split()[2:]] == sorted(wanted), keys
+        shown = re.findall(r"UID (\d+) FLAGS \((.*?)\)", "".join(
+            self.run(reader, "FETCH 1:* (UID FLAGS)")))
+        assert {int(uid): set(re.findall(r"\w+", flags.upper())) - {"RECENT"}
+                for uid, flags in shown} == {
+            uid: {"SEEN" if f == reader.user else f for f in flags
+                  if f == reader.user or f in FLAGS}
+            for uid, flags in self.flags.items()}
+
+    def step(self):
+        reader = self.dice.choice(self.readers)
+        kind = self.dice.randrange(8)
+        if kind < 2:  # together, they leave the count as it was
+            self.store(reader, "DELETED", "+", 1)
+            self.expunge(reader)
+        if kind in (1, 2):
+            self.append()
+        if kind > 2:
+            flag = self.dice.choice(FLAGS)
+            self.store(reader, flag, self.dice.choice("++-"), self.dice.choice(
+                (1, 30) if flag == "DELETED" else (1, 30, 700)))
+        self.check(self.dice.choice(self.readers))
+
+
+@test
+def flags_and_searches_agree_with_a_model():
+    tune = {"MURDER_TUNE": "scan_max=600"}
+    with cluster.Cluster(1, ONE_GROUP, env=tune) as nodes:
+        frontend = nodes.add_frontend()
+        for user in "john", "jane":
+            nodes[0].user(user)
+        owner = Imap(nodes[0].imap_port, "john")
+        owner.ok("SETACL INBOX jane lrswte")
+        fill(owner, 4096)
+        owner.ok("UNSELECT")
+        model = Model(owner, [
+            Reader(node, user, name) for node in (nodes[0], frontend)
+            for user, name in (("john", "INBOX"),
+                               ("jane", '"Other Users/john"'))])
+        model.store(model.readers[0], "DELETED", "+", 1500)
+        model.expunge(model.readers[0])
+        for _ in range(40):
+            model.step()
         nodes[0].verify()
 
 

@@ -177,10 +177,11 @@ Test(seqset, is_resolved_against_a_view)
 
 	for (size_t i = 0; i < ARRAY_LEN(resolved); i++) {
 		struct set s = set_of(resolved[i].set);
-		struct uidset view = uids_of(resolved[i].view);
+		struct uidset uids = uids_of(resolved[i].view);
+		struct imap_view *view = imap_view_new(1, 1, 1, &uids);
 		struct uidset out = { 0 };
 		enum err err =
-			imap_seqset_resolve_seqs(&s.set, &view, &saved, &out);
+			imap_seqset_resolve_seqs(&s.set, view, &saved, &out);
 
 		if (resolved[i].seqs[0] == '!') {
 			cr_assert_eq(err, ERR_SYNTAX, "%s", resolved[i].set);
@@ -190,10 +191,10 @@ Test(seqset, is_resolved_against_a_view)
 			expect_uids(&out, resolved[i].seqs);
 		}
 		uidset_clear(&out);
-		imap_seqset_resolve_uids(&s.set, &view, &saved, &out);
+		imap_seqset_resolve_uids(&s.set, &view->uids, &saved, &out);
 		expect_uids(&out, resolved[i].uids);
 		uidset_fini(&out);
-		uidset_fini(&view);
+		imap_view_unref(&view);
 		arena_fini(&s.arena);
 	}
 	uidset_fini(&saved);
@@ -202,14 +203,15 @@ Test(seqset, is_resolved_against_a_view)
 Test(seqset, of_saved_results_may_have_none)
 {
 	struct set s = set_of("$");
-	struct uidset view = uids_of("1:10");
+	struct uidset uids = uids_of("1:10");
+	struct imap_view *view = imap_view_new(1, 1, 11, &uids);
 	struct uidset out = { 0 };
 
-	cr_assert_eq(imap_seqset_resolve_seqs(&s.set, &view, NULL, &out),
+	cr_assert_eq(imap_seqset_resolve_seqs(&s.set, view, NULL, &out),
 		     ERR_NONE);
-	imap_seqset_resolve_uids(&s.set, &view, NULL, &out);
+	imap_seqset_resolve_uids(&s.set, &view->uids, NULL, &out);
 	expect_uids(&out, "");
-	uidset_fini(&view);
+	imap_view_unref(&view);
 	arena_fini(&s.arena);
 }
 

@@ -352,15 +352,24 @@ Test(fetch_bounds, message_global_may_be_encoded)
 Test(fetch_bounds, messages_are_numbered_across_many_gaps)
 {
 	struct uidset uids = { 0 };
+	struct imap_view *first;
 	struct imap_view *view;
 	uint32_t seq = 0;
+	size_t at = 0;
 
 	for (uint32_t uid = 5; uid < 2000; uid += 5)
 		uidset_add(&uids, uid, uid + uid % 3);
-	view = imap_view_new(1, 1, 2000, &uids);
-	for (uint32_t uid = 1; uid < 2000; uid++)
-		if (uidset_has(&view->uids, uid))
-			cr_assert_eq(imap_view_seq(view, uid), ++seq);
+	first = imap_view_new(1, 1, 2000, &uids);
+	view = imap_view_advance(first, 2, 2000);
+	imap_view_unref(&first);
+	for (uint32_t uid = 1; uid < 2000; uid++) {
+		if (!uidset_has(&view->uids, uid))
+			continue;
+		cr_assert_eq(imap_view_seq(view, uid), ++seq);
+		cr_assert_eq(imap_view_next_seq(view, &at, uid), seq);
+		cr_assert_eq(imap_view_uid(view, seq), uid);
+	}
+	cr_assert_eq(view->count, seq);
 	imap_view_unref(&view);
 }
 

@@ -220,6 +220,25 @@ Test(channel, sync_tells_what_differs_from_the_view_that_both_know)
 	converse(sync_talk);
 }
 
+static void sync_flags_talk(struct pair *pair)
+{
+	struct imap_ask_sync sync = { .ask.kind = IMAP_ASK_SYNC,
+				      .view = pair->base };
+
+	ask(pair, &sync.ask);
+	pair->asked.ask.sync.now = imap_view_advance(pair->base, 51, 100011);
+	answer(pair, &sync.ask);
+	cr_assert(imap_view_shares_uids(sync.now, pair->base));
+	cr_assert_eq(sync.now->modseq, 51);
+	cr_assert_eq(pair->base->modseq, 50);
+	imap_view_unref(&sync.now);
+}
+
+Test(channel, sync_keeps_the_uids_if_only_flags_have_changed)
+{
+	converse(sync_flags_talk);
+}
+
 static void sync_other_talk(struct pair *pair)
 {
 	struct imap_ask_sync sync = { .ask.kind = IMAP_ASK_SYNC,

@@ -4,6 +4,7 @@
 #include "server/mail/mailbox/mailbox_view.h"
 
 #include "cluster/mailgroup/keywords/more_keywords.h"
+#include "cluster/mailgroup/mailgroup_changes.h"
 #include "imap/search.h"
 #include "server/mail/mailbox/imap_op.h"
 #include "node/core/node.h"
@@ -19,10 +20,17 @@ struct imap_view *mailbox_view_get(struct server_loop *loop,
 	if (latest && latest->modseq == status->highestmodseq &&
 	    latest->uidnext == status->uidnext)
 		return imap_view_ref(latest);
-	mailgroup_uids(txn, mailbox, &uids);
-	view = imap_view_new(mailbox, status->highestmodseq, status->uidnext,
-			     &uids);
-	uidset_fini(&uids);
+	/* No message has come, so with the same count none has gone. */
+	if (latest && latest->uidnext == status->uidnext &&
+	    latest->count == status->exists &&
+	    mailgroup_continues(txn, mailbox, latest->modseq)) {
+		view = imap_view_advance(latest, status->highestmodseq,
+					 status->uidnext);
+	} else {
+		mailgroup_uids(txn, mailbox, &uids);
+		view = imap_view_new(mailbox, status->highestmodseq,
+				     status->uidnext, &uids);
+	}
 	/* A view of a snapshot that could not be read is shown to nobody. */
 	if (store_txn_error(txn) == ERR_NONE)
 		server_loop_offer_view(loop, view);

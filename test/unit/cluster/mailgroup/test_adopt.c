@@ -5,6 +5,7 @@
 
 #include "../group.h"
 #include "cluster/mailgroup/mailgroup_adopt.h"
+#include "cluster/mailgroup/mailgroup_changes.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "raft/apply/meta.h"
 
@@ -125,6 +126,20 @@ Test(adopt, keeps_uids_in_any_order_and_repeats_without_harm)
 	cr_expect_eq(result.highestmodseq, 120);
 	cr_expect_eq(group_append(&g, BOX, 1, 0), 9500);
 	cr_expect_eq(group_row(&g, BOX, USER, 9500).modseq, 121);
+	close_group(&g);
+}
+
+Test(adopt, staged_mail_does_not_continue_an_earlier_state)
+{
+	struct group g;
+
+	open_group(&g);
+	cr_assert_eq(add(&g, 5, 9, 40), ERR_NONE);
+	cr_assert_eq(add(&g, 5, 7, 30), ERR_NONE); /* HIGHESTMODSEQ stays */
+	cr_expect_eq(group_append(&g, BOX, 1, 0), 10);
+	cr_expect_not(mailgroup_continues(machine_ask(&g.m), BOX, 40));
+	cr_expect(mailgroup_continues(machine_ask(&g.m), BOX, 41));
+	cr_expect_not(mailgroup_continues(machine_ask(&g.m), BOX, 42));
 	close_group(&g);
 }
 
