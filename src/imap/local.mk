@@ -25,6 +25,8 @@ src_imap_libimap_a_SOURCES = \
 	src/imap/search_codec.c src/imap/search_codec.h \
 	src/imap/search_match.c \
 	src/imap/search_program.h \
+	src/imap/search_sets.c \
+	src/imap/search_sets.h \
 	src/imap/seqset.c src/imap/seqset.h \
 	src/imap/utf7.c src/imap/utf7.h \
 	src/imap/words.c src/imap/words.h \

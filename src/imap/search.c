@@ -12,9 +12,6 @@
 #include "imap/search_program.h"
 #include "mail/match.h"
 
-/* Sets that narrow the candidates; each costs a pass over them. */
-#define NARROW_SETS_MAX 8
-
 /* ---- what keys need ---- */
 
 enum search_grade search_grade_of(enum search_key key)
@@ -237,57 +234,4 @@ bool imap_search_reads_bodies(const struct imap_search *search)
 bool imap_search_has_modseq(const struct imap_search *search)
 {
 	return search->has_modseq;
-}
-
-static void narrow(const struct search_node *node, unsigned *sets,
-		   struct uidset *candidates)
-{
-	if ((node->key == SEARCH_UIDS || node->key == SEARCH_SEQS) &&
-	    ++*sets <= NARROW_SETS_MAX)
-		uidset_intersect(candidates, &node->set.uids);
-	if (node->key == SEARCH_FALSE)
-		uidset_clear(candidates);
-}
-
-void imap_search_narrow(const struct imap_search *search,
-			struct uidset *candidates)
-{
-	const struct search_node *root = search->root;
-	unsigned sets = 0;
-
-	MUST(search->bound);
-	if (root->key != SEARCH_AND) {
-		narrow(root, &sets, candidates);
-		return;
-	}
-	for (const struct search_node *node = root->child; node != NULL;
-	     node = node->next)
-		narrow(node, &sets, candidates);
-}
-
-/* Depth: SEARCH_DEPTH_MAX. */
-static void add_bounds(const struct search_node *node, bool negated,
-		       struct imap_search_bounds *bounds)
-{
-	if (node->key == SEARCH_NOT) {
-		add_bounds(node->child, !negated, bounds);
-	} else if (node->key == (negated ? SEARCH_OR : SEARCH_AND)) {
-		for (node = node->child; node != NULL; node = node->next)
-			add_bounds(node, negated, bounds);
-	} else if (node->key == SEARCH_FLAG && node->flag.set != negated) {
-		bounds->flags_set |= node->flag.flag;
-	} else if (node->key == SEARCH_FLAG) {
-		bounds->flags_clear |= node->flag.flag;
-	} else if (node->key == SEARCH_MODSEQ && !negated &&
-		   node->number > bounds->modseq) {
-		bounds->modseq = node->number;
-	}
-}
-
-struct imap_search_bounds imap_search_bounds(const struct imap_search *search)
-{
-	struct imap_search_bounds bounds = { 0 };
-
-	add_bounds(search->root, false, &bounds);
-	return bounds;
 }

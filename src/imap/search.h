@@ -91,21 +91,9 @@ bool imap_search_reads_bodies(const struct imap_search *search);
 /* MODSEQ is among the keys: the answer carries the highest one (RFC 7162). */
 bool imap_search_has_modseq(const struct imap_search *search);
 
-/*
- * UIDs beyond which nothing can match (UID and sequence-set keys that all
- * matches must fulfil): narrows `candidates` in place. After bind.
- */
+/* Removes the candidates that its keys of UIDs rule out. After bind. */
 void imap_search_narrow(const struct imap_search *search,
 			struct uidset *candidates);
-
-/* What all matches have in common, as far as it is easy to tell. */
-struct imap_search_bounds {
-	uint64_t modseq;    /* at least this; 0: any */
-	uint32_t flags_set; /* enum imap_flag */
-	uint32_t flags_clear;
-};
-
-struct imap_search_bounds imap_search_bounds(const struct imap_search *search);
 
 /* Where the octets of messages come from; filled by the caller of match. */
 struct imap_search_reader {

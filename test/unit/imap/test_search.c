@@ -9,8 +9,10 @@
 #include "imap/parser.h"
 #include "imap/search.h"
 #include "imap/search_codec.h"
+#include "imap/search_sets.h"
 #include "mail/date.h"
 #include "mail/structure.h"
+#include "../../support/drivers.h"
 #include "transcript.h"
 
 /* ---- a mailbox in memory ---- */
@@ -536,10 +538,11 @@ Test(search, narrows_the_candidates_to_its_sets)
 	} sets[] = {
 		{ "UID 15:40 BODY x", "20:21,30" },
 		{ "2:3 (UID 21 SEEN)", "21" },
-		{ "OR UID 10 UID 20", "10,20:21,30" },
+		{ "OR UID 10 UID 20", "10,20" },
+		{ "OR UID 10 SEEN", "10,20:21,30" },
 		{ "NEW", "" },
 		{ "1", "10" },
-		{ "NOT 1", "10,20:21,30" },
+		{ "NOT 1", "20:21,30" },
 		{ "$ SEEN", "20:21" },
 	};
 	struct box *box = box_new();
@@ -560,6 +563,92 @@ Test(search, narrows_the_candidates_to_its_sets)
 	}
 	buf_fini(&text);
 	box_free(&box);
+}
+
+/* All keys but the last two have a set. */
+static const char *const set_keys[] = {
+	"SEEN",     "UNSEEN", "DELETED", "UNFLAGGED",  "2:3",    "UID 21:*",
+	"MODSEQ 7", "ALL",    "NEW",     "LARGER 300", "BODY e",
+};
+
+static void draw_keys(struct random *random, unsigned depth, size_t kinds,
+		      struct buf *text)
+{
+	static const char *const forms[] = { "NOT %", "OR % %", "(% %)" };
+
+	if (depth == 0) {
+		buf_add_str(text, set_keys[random_range(random, 0, kinds - 1)]);
+		return;
+	}
+	for (const char *at = forms[random_range(random, 0, 2)]; *at; at++)
+		if (*at == '%')
+			draw_keys(random, depth - 1, kinds, text);
+		else
+			buf_add_octet(text, (uint8_t)*at);
+}
+
+static void fill_sets(struct imap_search_sets *sets)
+{
+	for (size_t i = 0; i < COUNT; i++) {
+		uint32_t uid = messages[i].uid;
+
+		for (uint32_t flag = 1; flag <= sets->flags; flag *= 2)
+			if (messages[i].flags & flag)
+				uidset_add(imap_search_flag_set(sets, flag),
+					   uid, uid);
+		if (messages[i].modseq >= sets->modseq)
+			uidset_add(&sets->changed, uid, uid);
+	}
+}
+
+/* `is_exact`: the sets must decide every message. */
+static void compare_with_rows(const char *keys, bool is_exact)
+{
+	struct box *box = box_new();
+	struct imap_search *search = parse(box, keys);
+	struct imap_search_sets sets = imap_search_sets_of(search);
+	struct imap_search_run *run;
+	struct uidset open = { 0 };
+	struct uidset sure = { 0 };
+
+	cr_assert_eq(bind(box, search), ERR_NONE);
+	fill_sets(&sets);
+	uidset_copy(&open, &box->view);
+	imap_search_decide(search, &sets, &open, &sure);
+	cr_assert(!is_exact || open.count == 0, "%s", keys);
+	run = imap_search_run_new(search, &box->reader);
+	for (size_t i = 0; i < COUNT; i++) {
+		uint32_t uid = box->rows[i].uid;
+		bool is_hit;
+
+		cr_assert_eq(imap_search_match(run, &box->rows[i], &is_hit),
+			     ERR_NONE);
+		cr_assert_eq(uidset_has(&sure, uid),
+			     is_hit && !uidset_has(&open, uid), "%s", keys);
+	}
+	imap_search_run_free(&run);
+	imap_search_sets_fini(&sets);
+	uidset_fini(&open);
+	uidset_fini(&sure);
+	box_free(&box);
+}
+
+Test(search, sets_decide_as_rows_do)
+{
+	struct random_seeded dice;
+	struct buf text = { 0 };
+
+	random_seeded_init(&dice, 1);
+	for (unsigned i = 0; i < 2000; i++) {
+		unsigned depth = i / 2 % 8;
+		size_t unknown = i % 2 * 2;
+
+		buf_clear(&text);
+		draw_keys(&dice.random, depth,
+			  ARRAY_LEN(set_keys) - 2 + unknown, &text);
+		compare_with_rows(buf_cstr(&text), unknown == 0 && depth <= 3);
+	}
+	buf_fini(&text);
 }
 
 Test(search, numbers_beyond_the_view_match_nothing)

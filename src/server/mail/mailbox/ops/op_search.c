@@ -10,14 +10,16 @@
  * The search ends if its client has left, also inside a message. One with a
  * great many text keys waits for one of the user's shares (memory_shares.h).
  *
- * The first slices rule out candidates: by the MODSEQ index and the \Seen
- * bitmap, and then by the search index (narrowing.h).
+ * The first slice decides what it can by sets of UIDs (search_sets.h). The next
+ * ones rule out candidates by the search index (narrowing.h).
  */
 #include <stdatomic.h>
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "cluster/mailgroup/mailgroup_changes.h"
 #include "imap/jobs/search_job.h"
+#include "imap/search_sets.h"
 #include "io/clock.h"
 #include "mail/documents/documents.h"
 #include "server/core/conn/capacity.h"
@@ -46,12 +48,16 @@
 /* A seek costs about as much as reading so many rows in order. */
 #define ROWS_PER_SEEK 8
 
+/* The sets of so many messages cost about as much as one row. */
+#define MESSAGES_PER_ROW 32
+
 struct search_op {
 	struct imap_op op;
 	struct imap_view *view; /* SEARCH_IN, with `uids` */
 	struct uidset uids;
 	struct uidset recent;
-	struct uidset possible; /* what the mail group's indexes leave */
+	struct uidset sure;     /* matches that the sets have found */
+	struct uidset possible; /* what they leave undecided */
 	struct narrowing *narrowing;
 	const struct uidset *candidates; /* NULL: still being narrowed */
 	struct imap_search_run *run;
@@ -267,30 +273,53 @@ static void search_slice_rows(struct search_op *op, struct store_txn *txn)
 		op->from = 0;
 }
 
+/* Fills the sets that cost less than the candidates' rows. */
+static void read_sets(struct search_op *op, struct store_txn *txn,
+		      uint64_t limit, struct imap_search_sets *sets)
+{
+	uint64_t mailbox = search_ask(&op->op)->view->mailbox_id;
+
+	sets->flags &= IMAP_FLAG_SEEN | IMAP_FLAG_DELETED;
+	if (sets->flags & IMAP_FLAG_SEEN)
+		mailgroup_seen(txn, mailbox, op->op.access->user.id,
+			       imap_search_flag_set(sets, IMAP_FLAG_SEEN));
+	if ((sets->flags & IMAP_FLAG_DELETED) &&
+	    !mailgroup_try_deleted(
+		    txn, mailbox, limit,
+		    imap_search_flag_set(sets, IMAP_FLAG_DELETED)))
+		sets->flags &= ~(uint32_t)IMAP_FLAG_DELETED;
+	if (sets->modseq > 0 &&
+	    !mailgroup_try_changed(txn, mailbox, sets->modseq - 1, limit,
+				   &sets->changed))
+		sets->modseq = 0;
+}
+
+/* With MODSEQ, the answer needs the row of each match. */
 static void find_possible(struct search_op *op, struct store_txn *txn)
 {
 	const struct imap_ask_search *ask = search_ask(&op->op);
-	struct imap_search_bounds bounds = imap_search_bounds(ask->program);
-	uint64_t limit = uidset_size(ask->uids) / ROWS_PER_SEEK;
+	struct imap_search_sets sets = imap_search_sets_of(ask->program);
 	uint64_t mailbox = ask->view->mailbox_id;
-	struct uidset uids = { 0 };
+	uint64_t size = uidset_size(ask->uids);
+	struct mailgroup_status status;
+	struct uidset exists = { 0 };
 
 	uidset_copy(&op->possible, ask->uids);
-	if (limit == 0)
+	if (size < ROWS_PER_SEEK)
 		return;
-	if (limit > MAILGROUP_SCAN_MAX)
-		limit = MAILGROUP_SCAN_MAX;
-	if ((bounds.modseq > 0 &&
-	     mailgroup_try_changed(txn, mailbox, bounds.modseq - 1, limit,
-				   &uids)) ||
-	    ((bounds.flags_set & IMAP_FLAG_DELETED) &&
-	     mailgroup_try_deleted(txn, mailbox, limit, &uids))) {
-		uidset_intersect(&op->possible, &uids);
-	} else if (bounds.flags_clear & IMAP_FLAG_SEEN) {
-		mailgroup_seen(txn, mailbox, op->op.access->user.id, &uids);
-		uidset_remove_set(&op->possible, &uids);
-	}
-	uidset_fini(&uids);
+	mailgroup_status_get(txn, mailbox, op->op.access->user.id, &status);
+	if (size < status.exists / MESSAGES_PER_ROW)
+		return;
+	read_sets(op, txn, min_u64(size / ROWS_PER_SEEK, MAILGROUP_SCAN_MAX),
+		  &sets);
+	imap_search_decide(ask->program, &sets, &op->possible,
+			   imap_search_has_modseq(ask->program) ? NULL
+								: &op->sure);
+	if (op->sure.count > 0) /* the view may have expunged messages */
+		mailgroup_uids(txn, mailbox, &exists);
+	uidset_intersect(&op->sure, &exists);
+	uidset_fini(&exists);
+	imap_search_sets_fini(&sets);
 }
 
 /* False: the slice has ended first. */
@@ -360,6 +389,7 @@ static void search_fini(struct imap_op *base)
 		uidset_clear(&search_ask(base)->matches);
 	uidset_fini(&op->uids);
 	uidset_fini(&op->recent);
+	uidset_fini(&op->sure);
 	uidset_fini(&op->possible);
 	arena_fini(&op->arena);
 	buf_fini(&op->common);
@@ -539,8 +569,10 @@ static struct flow_next continue_search(struct flow *flow)
 		op->tried = true;
 		return imap_op_await_body(flow, &op->fetch, SLICE);
 	}
-	if (is_finished(op))
+	if (is_finished(op)) {
+		uidset_add_set(&search_ask(&op->op)->matches, &op->sure);
 		return flow_end(flow, ERR_NONE);
+	}
 	if (imap_op_leaves(&op->op))
 		return flow_end(flow, ERR_UNAVAILABLE);
 	return flow_go(flow, SLICE);
