@@ -9,6 +9,7 @@
 
 #include <string.h>
 
+#include "base/compare.h"
 #include "base/panic.h"
 #include "cluster/mailgroup/mailgroup_row.h"
 #include "raft/apply/row.h"
@@ -132,18 +133,18 @@ static uint32_t run_end(struct slice bits, uint32_t at, uint32_t end, bool bit)
 	uint64_t full = bit ? UINT64_MAX : 0;
 
 	while (at < end) {
+		unsigned others = (uint8_t)(bits.data[at / 8] ^ full) >> at % 8;
+
+		if (others != 0)
+			return min_u32(at + (uint32_t)__builtin_ctz(others),
+				       end);
 		if (at % 64 == 0 && at + 64 <= end &&
 		    memcmp(bits.data + at / 8, &full, sizeof(full)) == 0)
 			at += 64;
-		else if (at % 8 == 0 && at + 8 <= end &&
-			 bits.data[at / 8] == (uint8_t)full)
-			at += 8;
-		else if (mailgroup_bit(bits, at) == bit)
-			at++;
 		else
-			break;
+			at += 8 - at % 8;
 	}
-	return at;
+	return end;
 }
 
 static bool collect_row(void *arg, uint32_t chunk, struct slice bits)
