@@ -46,9 +46,9 @@ void imap_search_sets_fini(struct imap_search_sets *sets)
 }
 
 struct uidset *imap_search_flag_set(struct imap_search_sets *sets,
-				    uint32_t flag)
+				    uint32_t flags)
 {
-	return &sets->flagged[__builtin_ctz(flag)];
+	return &sets->flagged[__builtin_ctz(flags)];
 }
 
 /* NULL: the key has none. */

@@ -17,15 +17,14 @@ struct imap_search_sets {
 };
 
 /*
- * Empty sets for the flags and the highest MODSEQ that the program names. The
- * caller fills them, and clears `flags` or `modseq` where it cannot.
+ * The flags and the highest MODSEQ that the program names, without their sets.
  */
 struct imap_search_sets imap_search_sets_of(const struct imap_search *search);
 void imap_search_sets_fini(struct imap_search_sets *sets);
 
-/* The set of one flag. */
+/* The set of the lowest of `flags`. */
 struct uidset *imap_search_flag_set(struct imap_search_sets *sets,
-				    uint32_t flag);
+				    uint32_t flags);
 
 /*
  * Removes from `uids` what cannot match. With `sure_r`, it also moves there

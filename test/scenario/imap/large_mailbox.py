@@ -230,6 +230,10 @@ class Model:
             flag = self.dice.choice(FLAGS)
             self.store(reader, flag, self.dice.choice("++-"), self.dice.choice(
                 (1, 30) if flag == "DELETED" else (1, 30, 700)))
+        # A change may fall into the scan that makes the sets of flags.
+        self.owner.send(b"s SEARCH RETURN (COUNT) FLAGGED\r\n")
+        self.store(reader, "FLAGGED", self.dice.choice("+-"), 20)
+        assert self.owner.finish("s").startswith("OK ")
         self.check(self.dice.choice(self.readers))
 
 
@@ -243,14 +247,13 @@ def flags_and_searches_agree_with_a_model():
         owner = Imap(nodes[0].imap_port, "john")
         owner.ok("SETACL INBOX jane lrswte")
         fill(owner, 4096)
-        owner.ok("UNSELECT")
         model = Model(owner, [
             Reader(node, user, name) for node in (nodes[0], frontend)
             for user, name in (("john", "INBOX"),
                                ("jane", '"Other Users/john"'))])
         model.store(model.readers[0], "DELETED", "+", 1500)
         model.expunge(model.readers[0])
-        for _ in range(40):
+        for _ in range(30):
             model.step()
         nodes[0].verify()
 

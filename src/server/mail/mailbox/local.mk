@@ -6,6 +6,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/mail/mailbox/cold_reads.c \
 	src/server/mail/mailbox/cold_reads.h \
 	src/server/mail/mailbox/feeds.c src/server/mail/mailbox/feeds.h \
+	src/server/mail/mailbox/flag_sets.c \
+	src/server/mail/mailbox/flag_sets.h \
 	src/server/mail/mailbox/foreign_names.c \
 	src/server/mail/mailbox/foreign_names.h \
 	src/server/mail/mailbox/foreign_shares.c \

@@ -1,6 +1,6 @@
 /*
  * The tables of the mailboxes that were sorted last on this node, in memory:
- * IMAP's sort keys, and the emails of JMAP's queries.
+ * IMAP's sort keys, and the emails of JMAP's queries. It also has flag_sets.h.
  *
  * A command takes its mailbox's table out, extends it, and puts it back, so no
  * table is ever shared between threads. All functions may be called from any
@@ -23,6 +23,9 @@
 
 /* A reader's tables beyond this part of either limit are evicted first. */
 #define SORT_CACHE_SHARES 4
+
+/* The reader of all sets of flags, which thus get one share together. */
+#define SORT_CACHE_FLAGS UINT64_MAX
 
 /* Under one such name a UID always means the same message (invariant 8). */
 struct sort_cache_name {

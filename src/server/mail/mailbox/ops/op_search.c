@@ -10,8 +10,8 @@
  * The search ends if its client has left, also inside a message. One with a
  * great many text keys waits for one of the user's shares (memory_shares.h).
  *
- * The first slice decides what it can by sets of UIDs (search_sets.h). The next
- * ones rule out candidates by the search index (narrowing.h).
+ * The first slices decide what they can by sets of UIDs (search_sets.h), and
+ * then rule out candidates by the search index (narrowing.h).
  */
 #include <stdatomic.h>
 
@@ -23,6 +23,7 @@
 #include "io/clock.h"
 #include "mail/documents/documents.h"
 #include "server/core/conn/capacity.h"
+#include "server/mail/mailbox/flag_sets.h"
 #include "server/mail/mailbox/imap_copy.h"
 #include "server/mail/mailbox/mailbox_view.h"
 #include "node/core/node.h"
@@ -51,13 +52,17 @@
 /* The sets of so many messages cost about as much as one row. */
 #define MESSAGES_PER_ROW 32
 
+/* If the newest changes have all of \Deleted, it needs no flag_sets. */
+#define DELETED_PROBE 256
+
 struct search_op {
 	struct imap_op op;
 	struct imap_view *view; /* SEARCH_IN, with `uids` */
 	struct uidset uids;
 	struct uidset recent;
-	struct uidset sure;     /* matches that the sets have found */
-	struct uidset possible; /* what they leave undecided */
+	struct uidset sure;          /* matches that the sets have found */
+	struct uidset possible;      /* what they leave undecided */
+	struct flag_sets *flag_sets; /* while they are being made */
 	struct narrowing *narrowing;
 	const struct uidset *candidates; /* NULL: still being narrowed */
 	struct imap_search_run *run;
@@ -273,32 +278,56 @@ static void search_slice_rows(struct search_op *op, struct store_txn *txn)
 		op->from = 0;
 }
 
-/* Fills the sets that cost less than the candidates' rows. */
-static void read_sets(struct search_op *op, struct store_txn *txn,
-		      uint64_t limit, struct imap_search_sets *sets)
+/* The sets of the flags that have no bitmap. False: they are not ready yet. */
+static bool read_flags(struct search_op *op, struct store_txn *txn,
+		       bool is_large, uint32_t wanted,
+		       struct imap_search_sets *sets)
 {
+	const struct node *node = op->op.access->loop->node;
 	uint64_t mailbox = search_ask(&op->op)->view->mailbox_id;
 
-	sets->flags &= IMAP_FLAG_SEEN | IMAP_FLAG_DELETED;
-	if (sets->flags & IMAP_FLAG_SEEN)
-		mailgroup_seen(txn, mailbox, op->op.access->user.id,
-			       imap_search_flag_set(sets, IMAP_FLAG_SEEN));
-	if ((sets->flags & IMAP_FLAG_DELETED) &&
-	    !mailgroup_try_deleted(
-		    txn, mailbox, limit,
-		    imap_search_flag_set(sets, IMAP_FLAG_DELETED)))
-		sets->flags &= ~(uint32_t)IMAP_FLAG_DELETED;
-	if (sets->modseq > 0 &&
-	    !mailgroup_try_changed(txn, mailbox, sets->modseq - 1, limit,
-				   &sets->changed))
-		sets->modseq = 0;
+	if (!op->flag_sets && wanted == IMAP_FLAG_DELETED &&
+	    mailgroup_try_deleted(txn, mailbox, DELETED_PROBE,
+				  imap_search_flag_set(sets, wanted)))
+		sets->flags |= wanted;
+	else if (!op->flag_sets && wanted != 0 && is_large)
+		op->flag_sets = flag_sets_take(node, op->op.group, mailbox);
+	if (op->flag_sets && !flag_sets_read(op->flag_sets, txn, wanted, sets))
+		return false;
+	flag_sets_put(node, &op->flag_sets);
+	return true;
 }
 
-/* With MODSEQ, the answer needs the row of each match. */
-static void find_possible(struct search_op *op, struct store_txn *txn)
+/* Fills the sets that cost less than the rows of `size` candidates. */
+static void read_indexes(struct search_op *op, struct store_txn *txn,
+			 uint64_t size, const struct imap_search_sets *named,
+			 struct imap_search_sets *sets)
+{
+	uint64_t mailbox = search_ask(&op->op)->view->mailbox_id;
+	uint64_t limit = min_u64(size / ROWS_PER_SEEK, MAILGROUP_SCAN_MAX);
+
+	if (named->flags & IMAP_FLAG_SEEN) {
+		mailgroup_seen(txn, mailbox, op->op.access->user.id,
+			       imap_search_flag_set(sets, IMAP_FLAG_SEEN));
+		sets->flags |= IMAP_FLAG_SEEN;
+	}
+	if ((named->flags & ~sets->flags & IMAP_FLAG_DELETED) &&
+	    mailgroup_try_deleted(
+		    txn, mailbox, limit,
+		    imap_search_flag_set(sets, IMAP_FLAG_DELETED)))
+		sets->flags |= IMAP_FLAG_DELETED;
+	if (named->modseq > 0 &&
+	    mailgroup_try_changed(txn, mailbox, named->modseq - 1, limit,
+				  &sets->changed))
+		sets->modseq = named->modseq;
+}
+
+/* False: call it again in another transaction. */
+static bool find_possible(struct search_op *op, struct store_txn *txn)
 {
 	const struct imap_ask_search *ask = search_ask(&op->op);
-	struct imap_search_sets sets = imap_search_sets_of(ask->program);
+	struct imap_search_sets named = imap_search_sets_of(ask->program);
+	struct imap_search_sets sets = { 0 };
 	uint64_t mailbox = ask->view->mailbox_id;
 	uint64_t size = uidset_size(ask->uids);
 	struct mailgroup_status status;
@@ -306,12 +335,17 @@ static void find_possible(struct search_op *op, struct store_txn *txn)
 
 	uidset_copy(&op->possible, ask->uids);
 	if (size < ROWS_PER_SEEK)
-		return;
+		return true;
 	mailgroup_status_get(txn, mailbox, op->op.access->user.id, &status);
 	if (size < status.exists / MESSAGES_PER_ROW)
-		return;
-	read_sets(op, txn, min_u64(size / ROWS_PER_SEEK, MAILGROUP_SCAN_MAX),
-		  &sets);
+		return true;
+	if (!read_flags(
+		    op, txn,
+		    size >= max_u64(FLAG_SETS_MESSAGES_MIN, status.exists / 2),
+		    named.flags & ~(uint32_t)IMAP_FLAG_SEEN, &sets))
+		return false;
+	read_indexes(op, txn, size, &named, &sets);
+	/* With MODSEQ, the answer needs the row of each match. */
 	imap_search_decide(ask->program, &sets, &op->possible,
 			   imap_search_has_modseq(ask->program) ? NULL
 								: &op->sure);
@@ -320,6 +354,7 @@ static void find_possible(struct search_op *op, struct store_txn *txn)
 	uidset_intersect(&op->sure, &exists);
 	uidset_fini(&exists);
 	imap_search_sets_fini(&sets);
+	return true;
 }
 
 /* False: the slice has ended first. */
@@ -329,7 +364,8 @@ static bool narrow(struct search_op *op, struct store_txn *txn)
 	const struct node *node = op->op.access->loop->node;
 
 	if (!op->narrowing) {
-		find_possible(op, txn);
+		if (!find_possible(op, txn))
+			return false;
 		op->narrowing = narrowing_new(search_index_of(node),
 					      ask->view->mailbox_id,
 					      ask->program, &op->possible);
@@ -383,6 +419,7 @@ static void search_fini(struct imap_op *base)
 	struct search_op *op = (struct search_op *)base;
 
 	imap_search_run_free(&op->run);
+	flag_sets_put(base->access->loop->node, &op->flag_sets);
 	narrowing_free(&op->narrowing);
 	imap_view_unref(&op->view);
 	if (base->ask->err) /* another replica may answer it anew */
