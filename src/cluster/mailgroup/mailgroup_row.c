@@ -300,7 +300,7 @@ static void keyword_bits_fields(struct codec *codec,
 	uint8_t octets[KEYWORD_OCTETS] = { 0 };
 	struct slice trimmed = slice_of(octets, 0);
 
-	for (unsigned i = 0; i < KEYWORD_OCTETS; i++) {
+	for (unsigned i = 0; !codec_decodes(codec) && i < KEYWORD_OCTETS; i++) {
 		octets[i] = (uint8_t)(bits->words[i / 8] >> (i % 8 * 8));
 		if (octets[i] != 0)
 			trimmed.len = i + 1;
