@@ -359,19 +359,20 @@ struct flow_next imap_op_insert(struct flow *flow, const struct permit *permit,
 
 bool imap_op_next_chunk(struct uidset *rest, struct uidset *chunk)
 {
-	uint64_t size = uidset_size(rest);
+	uint32_t left = MUTANT("chunks_of_one") ? 1 : MAILGROUP_ROWS_MAX;
 
 	uidset_clear(chunk);
-	if (size == 0)
-		return false;
-	uidset_copy(chunk, rest);
-	if (size > MAILGROUP_ROWS_MAX)
-		uidset_remove(chunk, uidset_nth(rest, MAILGROUP_ROWS_MAX),
-			      UINT32_MAX);
-	if (MUTANT("chunks_of_one"))
-		uidset_remove(chunk, uidset_nth(rest, 0) + 1, UINT32_MAX);
-	uidset_remove_set(rest, chunk);
-	return true;
+	for (size_t i = 0; i < rest->count && left > 0; i++) {
+		struct uid_range range = rest->ranges[i];
+
+		if (range.last - range.first >= left)
+			range.last = range.first + left - 1;
+		left -= range.last - range.first + 1;
+		uidset_add(chunk, range.first, range.last);
+	}
+	if (chunk->count > 0)
+		uidset_remove(rest, 1, chunk->ranges[chunk->count - 1].last);
+	return chunk->count > 0;
 }
 
 struct store_env *imap_op_env(struct imap_op *op, struct replica *replica)
