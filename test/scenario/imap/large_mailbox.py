@@ -160,8 +160,8 @@ class Model:
     def run(self, reader, command):
         return reader.run(command, list(self.flags))
 
-    def store(self, reader, flag, sign, count):
-        places = self.dice.sample(range(len(reader.view)), count)
+    def store(self, reader, flag, sign, count, stride=1):
+        places = self.dice.sample(range(0, len(reader.view), stride), count)
         name = reader.user if flag == "SEEN" else flag
         for place in places:
             flags = self.flags.get(reader.view[place], set())
@@ -251,7 +251,8 @@ def flags_and_searches_agree_with_a_model():
             Reader(node, user, name) for node in (nodes[0], frontend)
             for user, name in (("john", "INBOX"),
                                ("jane", '"Other Users/john"'))])
-        model.store(model.readers[0], "DELETED", "+", 1500)
+        # It leaves more ranges than one request of a frontend carries.
+        model.store(model.readers[0], "DELETED", "+", 1500, stride=2)
         model.expunge(model.readers[0])
         for _ in range(30):
             model.step()

@@ -576,60 +576,42 @@ struct flow_next imap_op_far(struct flow *flow, struct imap_ask *ask,
 /* ---- asks about the selected mailbox ---- */
 
 /*
- * UIDs of one ask for rows: no more than the other end looks at for one
- * answer, so that what is asked is bounded. With CHANGEDSINCE it can skip
- * unchanged messages, so the bound counts ranges.
+ * Ranges of one ask for rows with CHANGEDSINCE, where the other end can skip
+ * unchanged messages. Without it, an answer has no more than a wide chunk.
  */
 #define FAR_ROWS_MAX 16384
 
 struct selected_op {
 	struct imap_op op;
 	const struct uidset *uids; /* the session's, of ROWS */
-	struct uidset part;        /* what is asked of them */
+	struct uidset part;        /* what is asked of them; borrowed */
+	uint32_t after;            /* their first UID after that; 0: none */
 };
-
-static void selected_fini(struct imap_op *base)
-{
-	uidset_fini(&((struct selected_op *)base)->part);
-}
-
-/* The first of `uids` at or above `from`; 0: none. */
-static uint32_t first_from(const struct uidset *uids, uint32_t from)
-{
-	for (size_t i = 0; i < uids->count; i++)
-		if (uids->ranges[i].last >= from)
-			return uids->ranges[i].first > from
-				       ? uids->ranges[i].first
-				       : from;
-	return 0;
-}
 
 static void restore_rows(struct selected_op *op)
 {
 	struct imap_ask_rows *rows =
 		container_of(op->op.ask, struct imap_ask_rows, ask);
-	size_t count = op->part.count;
-	uint32_t last = count ? op->part.ranges[count - 1].last : 0;
 
 	rows->uids = op->uids;
-	if (rows->next == 0 && last > 0 && last < UINT32_MAX)
-		rows->next = first_from(op->uids, last + 1);
+	if (rows->next == 0)
+		rows->next = op->after;
 }
 
 static void limit_rows(struct selected_op *op)
 {
 	struct imap_ask_rows *rows =
 		container_of(op->op.ask, struct imap_ask_rows, ask);
+	size_t max = rows->changed_since ? FAR_ROWS_MAX : IMAP_ROWS_WIDE_CHUNK;
+	size_t at = uidset_find(rows->uids, 0, rows->from);
+	size_t left = rows->uids->count - at;
 
 	op->uids = rows->uids;
-	uidset_copy(&op->part, rows->uids);
-	if (rows->from > 1)
-		uidset_remove(&op->part, 1, rows->from - 1);
-	if (op->part.count > FAR_ROWS_MAX)
-		op->part.count = FAR_ROWS_MAX;
-	if (!rows->changed_since && uidset_size(&op->part) > FAR_ROWS_MAX)
-		uidset_remove(&op->part, uidset_nth(&op->part, FAR_ROWS_MAX),
-			      UINT32_MAX);
+	op->part = (struct uidset){
+		.ranges = left > 0 ? op->uids->ranges + at : NULL,
+		.count = left < max ? left : max,
+	};
+	op->after = left > max ? op->part.ranges[max].first : 0;
 	rows->uids = &op->part;
 }
 
@@ -675,5 +657,5 @@ static const struct flow_step steps[] = {
 	[CHECK] = { "check the answer", check, THEN_END, TAKES_ERRORS },
 };
 
-const struct imap_op_type op_far = IMAP_OP("a read over a channel", steps,
-					   struct selected_op, selected_fini);
+const struct imap_op_type op_far =
+	IMAP_OP("a read over a channel", steps, struct selected_op, NULL);
