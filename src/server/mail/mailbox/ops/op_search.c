@@ -10,17 +10,20 @@
  * The search ends if its client has left, also inside a message. One with a
  * great many text keys waits for one of the user's shares (memory_shares.h).
  *
- * The first slices rule out candidates: by the MODSEQ index and the \Seen
- * bitmap, and then by the search index (narrowing.h).
+ * The first slices decide what they can by sets of UIDs (search_sets.h), and
+ * then rule out candidates by the search index (narrowing.h).
  */
 #include <stdatomic.h>
 
+#include "base/compare.h"
 #include "base/mem.h"
 #include "cluster/mailgroup/mailgroup_changes.h"
 #include "imap/jobs/search_job.h"
+#include "imap/search_sets.h"
 #include "io/clock.h"
 #include "mail/documents/documents.h"
 #include "server/core/conn/capacity.h"
+#include "server/mail/mailbox/flag_sets.h"
 #include "server/mail/mailbox/imap_copy.h"
 #include "server/mail/mailbox/mailbox_view.h"
 #include "node/core/node.h"
@@ -46,12 +49,20 @@
 /* A seek costs about as much as reading so many rows in order. */
 #define ROWS_PER_SEEK 8
 
+/* The sets of so many messages cost about as much as one row. */
+#define MESSAGES_PER_ROW 32
+
+/* If the newest changes have all of \Deleted, it needs no flag_sets. */
+#define DELETED_PROBE 256
+
 struct search_op {
 	struct imap_op op;
 	struct imap_view *view; /* SEARCH_IN, with `uids` */
 	struct uidset uids;
 	struct uidset recent;
-	struct uidset possible; /* what the mail group's indexes leave */
+	struct uidset sure;          /* matches that the sets have found */
+	struct uidset possible;      /* what they leave undecided */
+	struct flag_sets *flag_sets; /* while they are being made */
 	struct narrowing *narrowing;
 	const struct uidset *candidates; /* NULL: still being narrowed */
 	struct imap_search_run *run;
@@ -245,9 +256,8 @@ static bool judge(struct search_op *op, struct mailgroup_row *stored)
 	return true;
 }
 
-/* Rows first..last, until the slice is used up: false. */
-static bool search_range(struct search_op *op, struct store_txn *txn,
-			 uint32_t first, uint32_t last, unsigned *left)
+/* Goes on with the candidates, until the slice is used up. */
+static void search_slice_rows(struct search_op *op, struct store_txn *txn)
 {
 	struct imap_ask_search *ask = search_ask(&op->op);
 	unsigned parts = MAILGROUP_STATE | (imap_search_wants(ask->program)
@@ -255,47 +265,96 @@ static bool search_range(struct search_op *op, struct store_txn *txn,
 						    : 0u);
 	struct mailgroup_walk walk;
 	struct mailgroup_row row;
+	unsigned left = SLICE_ROWS;
 	bool more = true;
 
-	mailgroup_walk_begin(&walk, txn, ask->view->mailbox_id,
-			     op->op.access->user.id, first, last, parts);
+	mailgroup_walk_begin_set(&walk, txn, ask->view->mailbox_id,
+				 op->op.access->user.id, op->candidates,
+				 op->from, parts);
 	while (more && mailgroup_walk_next(&walk, &row))
-		more = judge(op, &row) && --*left > 0 && !is_slice_over(op);
+		more = judge(op, &row) && --left > 0 && !is_slice_over(op);
 	mailgroup_walk_end(&walk);
-	return more;
+	if (more)
+		op->from = 0;
 }
 
-static uint64_t scan_cost(const struct uidset *uids)
+/* The sets of the flags that have no bitmap. False: they are not ready yet. */
+static bool read_flags(struct search_op *op, struct store_txn *txn,
+		       bool is_large, uint32_t wanted,
+		       struct imap_search_sets *sets)
 {
-	return uidset_size(uids) + (uint64_t)uids->count * ROWS_PER_SEEK;
+	const struct node *node = op->op.access->loop->node;
+	uint64_t mailbox = search_ask(&op->op)->view->mailbox_id;
+
+	if (!op->flag_sets && wanted == IMAP_FLAG_DELETED &&
+	    mailgroup_try_deleted(txn, mailbox, DELETED_PROBE,
+				  imap_search_flag_set(sets, wanted)))
+		sets->flags |= wanted;
+	else if (!op->flag_sets && wanted != 0 && is_large)
+		op->flag_sets = flag_sets_take(node, op->op.group, mailbox);
+	if (op->flag_sets && !flag_sets_read(op->flag_sets, txn, wanted, sets))
+		return false;
+	flag_sets_put(node, &op->flag_sets);
+	return true;
 }
 
-static void find_possible(struct search_op *op, struct store_txn *txn)
+/* Fills the sets that cost less than the rows of `size` candidates. */
+static void read_indexes(struct search_op *op, struct store_txn *txn,
+			 uint64_t size, const struct imap_search_sets *named,
+			 struct imap_search_sets *sets)
+{
+	uint64_t mailbox = search_ask(&op->op)->view->mailbox_id;
+	uint64_t limit = min_u64(size / ROWS_PER_SEEK, MAILGROUP_SCAN_MAX);
+
+	if (named->flags & IMAP_FLAG_SEEN) {
+		mailgroup_seen(txn, mailbox, op->op.access->user.id,
+			       imap_search_flag_set(sets, IMAP_FLAG_SEEN));
+		sets->flags |= IMAP_FLAG_SEEN;
+	}
+	if ((named->flags & ~sets->flags & IMAP_FLAG_DELETED) &&
+	    mailgroup_try_deleted(
+		    txn, mailbox, limit,
+		    imap_search_flag_set(sets, IMAP_FLAG_DELETED)))
+		sets->flags |= IMAP_FLAG_DELETED;
+	if (named->modseq > 0 &&
+	    mailgroup_try_changed(txn, mailbox, named->modseq - 1, limit,
+				  &sets->changed))
+		sets->modseq = named->modseq;
+}
+
+/* False: call it again in another transaction. */
+static bool find_possible(struct search_op *op, struct store_txn *txn)
 {
 	const struct imap_ask_search *ask = search_ask(&op->op);
-	struct imap_search_bounds bounds = imap_search_bounds(ask->program);
-	uint64_t limit = uidset_size(ask->uids) / ROWS_PER_SEEK;
+	struct imap_search_sets named = imap_search_sets_of(ask->program);
+	struct imap_search_sets sets = { 0 };
 	uint64_t mailbox = ask->view->mailbox_id;
-	struct uidset uids = { 0 };
+	uint64_t size = uidset_size(ask->uids);
+	struct mailgroup_status status;
+	struct uidset exists = { 0 };
 
 	uidset_copy(&op->possible, ask->uids);
-	if (limit == 0)
-		return;
-	if (limit > MAILGROUP_SCAN_MAX)
-		limit = MAILGROUP_SCAN_MAX;
-	if ((bounds.modseq > 0 &&
-	     mailgroup_try_changed(txn, mailbox, bounds.modseq - 1, limit,
-				   &uids)) ||
-	    ((bounds.flags_set & IMAP_FLAG_DELETED) &&
-	     mailgroup_try_deleted(txn, mailbox, limit, &uids))) {
-		uidset_intersect(&op->possible, &uids);
-	} else if (bounds.flags_clear & IMAP_FLAG_SEEN) {
-		mailgroup_seen(txn, mailbox, op->op.access->user.id, &uids);
-		uidset_remove_set(&op->possible, &uids);
-	}
-	uidset_fini(&uids);
-	if (scan_cost(&op->possible) > scan_cost(ask->uids))
-		uidset_copy(&op->possible, ask->uids);
+	if (size < ROWS_PER_SEEK)
+		return true;
+	mailgroup_status_get(txn, mailbox, op->op.access->user.id, &status);
+	if (size < status.exists / MESSAGES_PER_ROW)
+		return true;
+	if (!read_flags(
+		    op, txn,
+		    size >= max_u64(FLAG_SETS_MESSAGES_MIN, status.exists / 2),
+		    named.flags & ~(uint32_t)IMAP_FLAG_SEEN, &sets))
+		return false;
+	read_indexes(op, txn, size, &named, &sets);
+	/* With MODSEQ, the answer needs the row of each match. */
+	imap_search_decide(ask->program, &sets, &op->possible,
+			   imap_search_has_modseq(ask->program) ? NULL
+								: &op->sure);
+	if (op->sure.count > 0) /* the view may have expunged messages */
+		mailgroup_uids(txn, mailbox, &exists);
+	uidset_intersect(&op->sure, &exists);
+	uidset_fini(&exists);
+	imap_search_sets_fini(&sets);
+	return true;
 }
 
 /* False: the slice has ended first. */
@@ -305,7 +364,8 @@ static bool narrow(struct search_op *op, struct store_txn *txn)
 	const struct node *node = op->op.access->loop->node;
 
 	if (!op->narrowing) {
-		find_possible(op, txn);
+		if (!find_possible(op, txn))
+			return false;
 		op->narrowing = narrowing_new(search_index_of(node),
 					      ask->view->mailbox_id,
 					      ask->program, &op->possible);
@@ -316,25 +376,6 @@ static bool narrow(struct search_op *op, struct store_txn *txn)
 					 : &op->possible;
 	while (!op->candidates && !is_slice_over(op));
 	return op->candidates != NULL;
-}
-
-static void search_slice_rows(struct search_op *op, struct store_txn *txn)
-{
-	const struct uidset *uids = op->candidates;
-	unsigned left = SLICE_ROWS;
-
-	for (size_t i = 0; i < uids->count; i++) {
-		const struct uid_range *range = &uids->ranges[i];
-
-		if (range->last < op->from)
-			continue;
-		if (!search_range(op, txn,
-				  range->first > op->from ? range->first
-							  : op->from,
-				  range->last, &left))
-			return;
-	}
-	op->from = 0;
 }
 
 static enum err read_slice(struct flow *flow, struct store_txn *txn)
@@ -378,12 +419,14 @@ static void search_fini(struct imap_op *base)
 	struct search_op *op = (struct search_op *)base;
 
 	imap_search_run_free(&op->run);
+	flag_sets_put(base->access->loop->node, &op->flag_sets);
 	narrowing_free(&op->narrowing);
 	imap_view_unref(&op->view);
 	if (base->ask->err) /* another replica may answer it anew */
 		uidset_clear(&search_ask(base)->matches);
 	uidset_fini(&op->uids);
 	uidset_fini(&op->recent);
+	uidset_fini(&op->sure);
 	uidset_fini(&op->possible);
 	arena_fini(&op->arena);
 	buf_fini(&op->common);
@@ -563,8 +606,10 @@ static struct flow_next continue_search(struct flow *flow)
 		op->tried = true;
 		return imap_op_await_body(flow, &op->fetch, SLICE);
 	}
-	if (is_finished(op))
+	if (is_finished(op)) {
+		uidset_add_set(&search_ask(&op->op)->matches, &op->sure);
 		return flow_end(flow, ERR_NONE);
+	}
 	if (imap_op_leaves(&op->op))
 		return flow_end(flow, ERR_UNAVAILABLE);
 	return flow_go(flow, SLICE);
