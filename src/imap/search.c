@@ -7,7 +7,6 @@
  */
 #include "imap/search.h"
 
-#include "base/mem.h"
 #include "base/panic.h"
 #include "imap/search_program.h"
 #include "mail/match.h"
@@ -52,47 +51,29 @@ struct mail_needle *search_needle_new(const struct search_node *node)
 struct binder {
 	const struct imap_search_bind *bind;
 	struct arena *arena;
-	uint32_t count;   /* messages of the view */
-	uint32_t *before; /* by range of the view: messages before it */
-	size_t ranges;    /* bound so far */
+	struct imap_view *numbered; /* bind->view; NULL until it is needed */
+	size_t ranges;              /* bound so far */
 };
-
-/* The UID of a sequence number from 1 to binder->count. */
-static uint32_t uid_of(struct binder *binder, uint32_t seq)
-{
-	const struct uidset *view = binder->bind->view;
-	size_t low = 0;
-	size_t high = view->count;
-
-	if (!binder->before) {
-		binder->before = mem_zalloc(high, sizeof(*binder->before));
-		for (size_t i = 1; i < high; i++)
-			binder->before[i] = binder->before[i - 1] + 1 +
-					    (view->ranges[i - 1].last -
-					     view->ranges[i - 1].first);
-	}
-	while (high - low > 1) {
-		size_t middle = low + (high - low) / 2;
-
-		if (binder->before[middle] < seq)
-			low = middle;
-		else
-			high = middle;
-	}
-	return view->ranges[low].first + (seq - 1 - binder->before[low]);
-}
 
 static void add_seqs(struct binder *binder, const struct imap_seqset *set,
 		     struct uidset *uids)
 {
+	const struct imap_view *view;
 	struct uidset seqs = { 0 };
 
-	imap_seqset_numbers(set, binder->count, &seqs);
-	if (binder->count < UINT32_MAX)
-		uidset_remove(&seqs, binder->count + 1, UINT32_MAX);
+	if (!binder->numbered) {
+		struct uidset all = { 0 };
+
+		uidset_copy(&all, binder->bind->view);
+		binder->numbered = imap_view_new(0, 0, 0, &all);
+	}
+	view = binder->numbered;
+	imap_seqset_numbers(set, view->count, &seqs);
+	if (view->count < UINT32_MAX)
+		uidset_remove(&seqs, view->count + 1, UINT32_MAX);
 	for (size_t i = 0; i < seqs.count; i++)
-		uidset_add(uids, uid_of(binder, seqs.ranges[i].first),
-			   uid_of(binder, seqs.ranges[i].last));
+		uidset_add(uids, imap_view_uid(view, seqs.ranges[i].first),
+			   imap_view_uid(view, seqs.ranges[i].last));
 	uidset_fini(&seqs);
 }
 
@@ -147,14 +128,11 @@ static enum err bind_node(struct binder *binder, struct search_node *node)
 enum err imap_search_bind(struct imap_search *search, struct arena *arena,
 			  const struct imap_search_bind *bind)
 {
-	struct binder binder = {
-		.bind = bind,
-		.arena = arena,
-		.count = (uint32_t)uidset_size(bind->view),
-	};
+	struct binder binder = { .bind = bind, .arena = arena };
 	enum err err = bind_node(&binder, search->root);
 
-	mem_free(binder.before);
+	if (binder.numbered)
+		imap_view_unref(&binder.numbered);
 	search->bound = err == ERR_NONE;
 	search->now_s = bind->now_s;
 	return err;
