@@ -462,7 +462,7 @@ static void on_authorization(struct acme_order *order,
 static void finalize(struct acme_order *order, const char *url)
 {
 	const struct settings_domains *names = &order->settings->names;
-	char *ordered[ACME_NAMES_MAX];
+	char *ordered[ACME_NAMES_MAX] = { 0 };
 	struct buf request = { 0 };
 	size_t count = 0;
 
