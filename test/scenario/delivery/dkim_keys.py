@@ -68,21 +68,38 @@ def keys_follow_the_domains() -> None:
         node.ctl("domain", "add", "c.test")
         node.ctl("domain", "add", "gone.test")
         node.user("jane@c.test")
-        node.user("john@d.test")
         until(lambda: all(edits(node, name + ".test") for name
-                          in ("a", "b", "c", "d", "gone")), node.diagnosis)
+                          in ("a", "b", "c", "gone")), node.diagnosis)
         kept, gone = signer(node, "c.test"), signer(node, "gone.test")
+        node.ctl("domain", "add", "e.test")
+        ahead = signer(node, "e.test")
         node.ctl("domain", "rename", "c.test", "e.test", "--yes")
-        until(lambda: edits(node, "e.test"), node.diagnosis)
         renamed, before = signer(node, "e.test"), edits(node, "gone.test")
         node.ctl("domain", "remove", "e.test")  # its user stays
-        node.ctl("domain", "remove", "gone.test")
+        preview = node.ctl("domain", "remove", "gone.test", "--dry-run")
+        assert preview["final"] and "DKIM key" in str(preview), preview
+        node.ctl("domain", "remove", "gone.test", "--yes")
         assert ask(node, "dkim", "gone.test") == NOTFOUND
         until(lambda: edits(node, "gone.test") > before, node.diagnosis)
         node.ctl("domain", "add", "gone.test")
         assert signer(node, "gone.test") != gone
         assert signer(node, "c.test") == kept != renamed
-        assert signer(node, "e.test") == renamed
+        assert signer(node, "e.test") == renamed == ahead
+
+
+@test
+def a_key_outlasts_the_last_user() -> None:
+    with new_node() as node:
+        node.ctl("domain", "add", "a.test")
+        node.user("jane@a.test")
+        key = signer(node, "a.test")
+        node.ctl("domain", "remove", "a.test")
+        assert signer(node, "a.test") == key
+        node.ctl("user", "remove", "jane@a.test", "--yes")
+        node.ctl("domain", "add", "later.test")
+        until(lambda: edits(node, "later.test"), node.diagnosis)
+        node.user("john@a.test")
+        assert signer(node, "a.test") == key
 
 
 @test
@@ -146,10 +163,16 @@ def an_encrypted_backup_has_the_keys_and_a_loss_is_reported() -> None:
             assert signer(new, "unused.test") == unused
             assert not copies(forms(published[1]), new.data, new.log)
         with new_node(SITE + DEFAULT) as new:
+            own = signer(new, "a.test")
+            output = new.try_ctl("restore", closed, "--merge", *key)
+            assert "this cluster has another" in str(output), output
+            assert signer(new, "a.test") == own
+        with new_node(SITE + DEFAULT) as new:
+            own = signer(new, "a.test")
             new.ctl("restore", plain)
             problem = await_trouble(new, "secrets_lost")["problem"]
             assert "DKIM key is lost for 1 domain (a.test)" in problem, problem
-            assert signer(new, "a.test")[0] != published[0]
+            assert signer(new, "a.test") == own
             new.ctl("restore", closed, "--merge", "--with-credentials", *key)
             assert signer(new, "a.test") == published
             until(lambda: not troubles(new, "secrets_lost"), new.diagnosis)

@@ -82,7 +82,25 @@ static bool replaces(struct record_step *step, const struct dkim_keys *keys)
 	       (step->overwrite || !keys->is_published);
 }
 
-/* A published key without its secret is stored as lost, and so reported. */
+/* The DNS may have the other cluster's key, while this one signs. */
+static void note_other_key(struct record_step *step,
+			   const struct dkim_keys *keys)
+{
+	struct slice public = bytes_of(step, "public");
+
+	if (!step->source.is_own && field_flag(step->record, "published") &&
+	    !slice_eq(public, keys->current.public) &&
+	    !slice_eq(public, keys->old))
+		record_report(step,
+			      "%s: the DKIM key, as this cluster has another; "
+			      "see `murderctl dns --check`",
+			      field_string(step->record, "name"));
+}
+
+/*
+ * A published key without its secret is stored as lost, and so reported. The
+ * cluster's own then goes on signing, as the next one.
+ */
 enum err record_plan_dkim(struct record_step *step)
 {
 	struct slice secret = bytes_of(step, "secret");
@@ -101,8 +119,14 @@ enum err record_plan_dkim(struct record_step *step)
 	if (bytes_of(step, "public").len == 0)
 		return ERR_SYNTAX;
 	(void)dkim_find(step->txn, record_text(step, "name"), &keys);
-	if (step->only_data || !replaces(step, &keys))
+	if (step->only_data)
 		return ERR_END;
+	if (!replaces(step, &keys)) {
+		note_other_key(step, &keys);
+		return ERR_END;
+	}
+	if (secret.len == 0 && dkim_is_missing(step->txn, &keys.next))
+		keys.next = keys.current;
 	/* The cluster may be making a key for the domain right now. */
 	keys.digest = (struct sha256){ 0 };
 	keys.current.public = bytes_of(step, "public");

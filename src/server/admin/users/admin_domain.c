@@ -7,6 +7,18 @@
 #include "server/accounts/recipient/recipient.h"
 #include "server/admin/admin_preview.h"
 #include "server/admin/users/roster_member.h"
+#include "server/mail/dkim/dkim_update.h"
+
+static bool loses_dkim_key(const struct admin_call *call, struct slice domain)
+{
+	struct buf name = { 0 };
+	struct dkim_keys keys;
+
+	dkim_add_domain(domain, &name);
+	(void)dkim_find(call->txn, buf_slice(&name), &keys);
+	buf_fini(&name);
+	return keys.is_published && !domain_has_residents(call->txn, domain);
+}
 
 static void describe_domain(struct admin_call *call, struct store_txn *txn,
 			    struct slice domain)
@@ -16,6 +28,11 @@ static void describe_domain(struct admin_call *call, struct store_txn *txn,
 	struct roster_entry entry;
 	struct api_token token;
 
+	if (loses_dkim_key(call, domain)) {
+		(void)admin_preview_object(call, domain,
+					   "its DKIM key is deleted");
+		finality = ADMIN_FINAL;
+	}
 	roster_walk_members(&walk, txn, ROSTER_DOMAIN, domain);
 	while (roster_next(&walk, &entry)) {
 		(void)admin_preview_object(call, entry.user,
@@ -59,6 +76,9 @@ static void set_domain(struct admin_call *call, bool add)
 		admin_warn(call,
 			   "the domain still has users or aliases; they stay, "
 			   "and are no longer separate from other domains");
+	if (!add && loses_dkim_key(call, command.name))
+		admin_warn(call, "the domain's DKIM key is deleted, unless the "
+				 "settings name the domain");
 	if (!err)
 		err = directory_domain_set_encode(&command, admin_body(call));
 	call->explain = explain_refusal;

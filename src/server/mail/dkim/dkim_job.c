@@ -19,7 +19,6 @@ struct dkim_job {
 	/* A worker uses these during SEARCH. */
 	struct buf due; /* domains, each ended by a 0 byte */
 	unsigned count;
-	struct slice seen; /* the last one that was considered */
 
 	struct slice rest; /* of `due` */
 };
@@ -30,10 +29,8 @@ static void consider(struct dkim_job *state, struct store_txn *txn,
 	size_t start = state->due.len;
 	struct dkim_keys keys;
 
-	if (domain.len == 0 || state->count == BATCH_MAX ||
-	    slice_eq(domain, state->seen))
+	if (domain.len == 0 || state->count == BATCH_MAX)
 		return;
-	state->seen = domain;
 	dkim_add_domain(domain, &state->due);
 	(void)dkim_find(txn, slice_from(buf_slice(&state->due), start), &keys);
 	if (dkim_needs_update(state->job.node, txn, keys, DKIM_TEND)) {
@@ -44,23 +41,12 @@ static void consider(struct dkim_job *state, struct store_txn *txn,
 	}
 }
 
-static struct slice domain_of(struct slice name)
-{
-	struct slice local;
-	struct slice domain;
-
-	names_split_user(name, &local, &domain);
-	return domain;
-}
-
-/* A domain with only shared or foreign mailboxes gets its key on demand. */
+/* A domain that only its users or aliases imply gets its key on demand. */
 static enum err find_due(struct flow *flow, struct store_txn *txn)
 {
 	const struct settings *settings = flow->node->settings;
 	struct dkim_job *state = flow->owner;
 	struct directory_walk walk;
-	struct directory_user user;
-	struct roster_entry alias;
 	struct dkim_keys keys;
 	struct slice name;
 
@@ -73,14 +59,6 @@ static enum err find_due(struct flow *flow, struct store_txn *txn)
 	directory_domain_walk(&walk, txn, SLICE_NONE);
 	while (directory_domain_next(&walk, &name))
 		consider(state, txn, name);
-	directory_walk_end(&walk);
-	directory_user_walk(&walk, txn, SLICE_NONE);
-	while (directory_user_next(&walk, &user))
-		consider(state, txn, domain_of(user.name));
-	directory_walk_end(&walk);
-	roster_walk(&walk, txn, ROSTER_ALIAS, NULL);
-	while (roster_next(&walk, &alias))
-		consider(state, txn, domain_of(alias.name));
 	directory_walk_end(&walk);
 	state->rest = buf_slice(&state->due);
 	return ERR_NONE;
@@ -97,7 +75,6 @@ static struct flow_next search(struct flow *flow)
 
 	buf_clear(&state->due);
 	state->count = 0;
-	state->seen = SLICE_NONE;
 	return flow_read_on_pool(flow, 0, find_due, UPDATE);
 }
 

@@ -81,7 +81,7 @@ static struct dkim_key *tend(const struct node *node, struct store_txn *txn,
 			keys->current.public = SLICE_NONE;
 		return NULL;
 	}
-	keys->was_added |= domain_is_separate(txn, keys->domain);
+	keys->was_added = domain_is_separate(txn, keys->domain);
 	if (is_lost && !keys->is_published)
 		return &keys->current;
 	keys->is_published |= wish != DKIM_TEND;
