@@ -7,6 +7,7 @@ local rspamd_util = require "rspamd_util"
 local MAP = "/run/site/for-rspamd/map"
 local MAP_TIMEOUT_S = 5
 local AUTHORS_MAX = 16
+local FROM_BYTES_MAX = 2048  -- Postfix shows a filter only the start of a field
 local NAME = "murder"
 
 -- The value, or false if there is none, or nil if that is not known.
@@ -36,10 +37,35 @@ local function domain_of(address)
   return (address:match("@([^@]*)$") or ""):lower():gsub("%.+$", "")
 end
 
+-- The address of a field that is a name and an address, which all programs read
+-- alike. Only there may the name look like another address.
+local function plain_address(value)
+  local ending = '<([^%s"\\()<>@,;:]+@[%w.-]+)>%s*$'
+  return value:match("^[^@]*" .. ending)
+      or value:gsub("\\.", "\\"):match('^%s*"[^"]*"%s*' .. ending)
+end
+
+-- Programs disagree on where quotes and comments end, so this reads the text
+-- with and without them.
+local function each_possible_address(text, add)
+  local comments
+  text = text:gsub("\\[()\\]", "")
+  repeat
+    local joined = text:gsub('["\\]', ""):gsub("%s+", " ")
+        :gsub(" ?([.@]) ?", "%1")
+    for word in (text .. " " .. joined):gmatch('[^%s"<>()%[%],;:]+') do
+      if word:find(".@.") then
+        add(word)
+      end
+    end
+    text, comments = text:gsub("%([^()]*%)", "")
+  until comments == 0
+end
+
 -- All that a mail program might take for an author; and the author, if the
--- header is plain enough to have exactly one.
+-- header has exactly one. Nothing if the header is too large.
 local function authors_of(task)
-  local all, parsed, seen = {}, {}, {}
+  local all, parsed, seen, size = {}, {}, {}, 0
   local fields = task:get_header_full("From") or {}
   local function add(address)
     if not seen[address:lower()] then
@@ -49,27 +75,36 @@ local function authors_of(task)
   end
   for _, field in ipairs(fields) do
     local value = field.value or ""
+    size = size + #"From:" + #value
+    if size > FROM_BYTES_MAX then
+      return nil
+    end
     for _, one in ipairs(rspamd_util.parse_mail_address(
         value, task:get_mempool()) or {}) do
       table.insert(parsed, one.addr or "")
       add(one.addr or "")
     end
-    local bare = value:gsub("\\.", ""):gsub('"[^"]*"', '""'):gsub("%s*@%s*", "@")
-    for word in bare:gmatch("[^%s<>()%[%],;:]+") do
-      if word:find("@", 1, true) then
-        add(word)
-      end
+    local plain = plain_address(value)
+    if plain then
+      add(plain)
+    else
+      each_possible_address(value, add)
+      each_possible_address(field.decoded or "", add)
     end
   end
-  return all, #fields == 1 and #parsed == 1 and parsed[1] or nil
+  return #all <= AUTHORS_MAX and all or nil,
+      #fields == 1 and #parsed == 1 and parsed[1] or nil
 end
 
 -- Those of the addresses that are in the site's domains, or nil.
-local function own_among(task, addresses)
+local function own_among(task, addresses, with_subdomains)
   local own = {}
   for _, address in ipairs(addresses) do
-    local domain = domain_of(address)
-    local hosted = domain ~= "" and look_up(task, "domains", domain)
+    local domain, hosted = domain_of(address), false
+    while hosted == false and domain ~= "" do
+      hosted = look_up(task, "domains", domain)
+      domain = with_subdomains and domain:match("%.(.*)") or ""
+    end
     if hosted == nil then
       return nil
     elseif hosted then
@@ -124,10 +159,12 @@ local function judge_sender(task)
     return task:set_pre_result("no action", "passed on", NAME)
   end
   local authors, author = authors_of(task)
-  if #authors > AUTHORS_MAX then
-    return task:set_pre_result("reject", "From has too many addresses", NAME)
+  if not authors then
+    return task:set_pre_result("reject",
+        "From is too long, or has too many addresses", NAME)
   end
-  local own = own_among(task, authors)
+  -- A login's mail passes SPF, which DMARC also accepts for a subdomain.
+  local own = own_among(task, authors, login ~= nil)
   if not own then
     defer(task)
   elseif login then
