@@ -37,6 +37,14 @@ test, first, remote = site.test, site.first, site.remote
 AWAY = "jane@" + REMOTE
 # rspamd heeds a filter before it, and dislikes a second Subject.
 SPAM = ("X-Spam-Flag: YES", "X-Spam: No", "Subject: BUY NOW, PAY LATER!!!")
+# Some mail programs show each of these as mail from BOSS.
+DISGUISES = (
+    f'{JANE} (") , {BOSS} (")', f'(") {BOSS} (") <{JANE}>',
+    f'=?utf-8?q?"?= <{BOSS}> =?utf-8?q?"?= <{JANE}>', "boss@example\r\n .org",
+    "<boss@example . org>", f'boss@"{DOMAIN}"', f'"{BOSS}"', f'<"{BOSS}">',
+    "boss@exam\\ple.org", f"boss@=?utf-8?q?{DOMAIN}?=",
+    f"=?utf-8?q?boss=40{DOMAIN}?=", '"(", boss@example((\\))).org, ")"')
+LONG_NAME = f"({'x' * 900})\r\n " * 80
 
 
 def refusal(send: Callable[[], object]) -> int:
@@ -49,7 +57,8 @@ def refusal(send: Callable[[], object]) -> int:
     return 0
 
 
-def submit(text: str, to: str = STRANGER, user: str = JANE, at: int = 0) -> None:
+def submit(text: str, to: str = STRANGER, user: str = JANE,
+           at: int = 0) -> None:
     with submission(site.servers[at].address, user) as client:
         client.sendmail(user, to, text)
 
@@ -117,7 +126,9 @@ def a_login_cannot_sign_for_another() -> None:
             (JANE, f"From: {BOSS}"), (JANE, f"from : {BOSS}"),
             (f"<{BOSS}> <{JANE}>",), (f"{BOSS} <{JANE}>",),
             (f"{BOSS}.",), (f"Team: {BOSS};",), (f'"boss"@{DOMAIN}',),
-            (f"boss (x) @ {DOMAIN}",), (f"nobody@{DOMAIN}",)):
+            (f"boss (x) @ {DOMAIN}",), (f"nobody@{DOMAIN}",),
+            (f"boss@mail.{DOMAIN}",), (f"{LONG_NAME}<{BOSS}>",),
+            *zip(DISGUISES, strict=True)):
         text = message(author, STRANGER, *fields)[1]
         assert refusal(functools.partial(submit, text)) >= 500, (author, fields)
     for author in (STRANGER, f"{JANE}, {STRANGER}"):
@@ -126,7 +137,10 @@ def a_login_cannot_sign_for_another() -> None:
         assert not signer(remote.await_mail(mark).text), author
     first.ctl("alias", "add", "sales@" + DOMAIN, JANE)
     for author in ("sales@" + DOMAIN, f"jane+news@{DOMAIN}", JANE.upper(),
-                   f'"Doe, Jane ({JANE})" <{JANE}>', f"{JANE} (Jane)"):
+                   f'"Doe, Jane ({JANE})" <{JANE}>', f"{JANE} (Jane)",
+                   f'"jane"@{DOMAIN}', f"{JANE} <{JANE}>",
+                   f'"\\"J\\" for {BOSS}" <{JANE}>',
+                   f"=?utf-8?q?Doe=2C_Jane?=\r\n <{JANE}>"):
         mark, text = message(author, STRANGER)
         submit(text)
         assert signer(remote.await_mail(mark).text) == DOMAIN, author
@@ -140,12 +154,15 @@ def a_forged_sender_goes_to_junk_and_no_further() -> None:
             (STRANGER, f"{STRANGER}, {BOSS}"),
             (STRANGER, STRANGER, f"From: {BOSS}"),
             (STRANGER, BOSS, "X-Spam: No"),
-            (STRANGER, BOSS, "List-Id: <talk.example.com>")):
+            (STRANGER, BOSS, "List-Id: <talk.example.com>"),
+            *((STRANGER, author) for author in DISGUISES)):
         mark, text = message(author, user, *fields)
         site.receive(text, sender, user)
         folder, stored = site.folder_of(mark, user)
         assert folder == "Junk" and not signer(stored), stored
         marks.append(mark)
+    text = message(f"{LONG_NAME}<{BOSS}>", user)[1]
+    assert refusal(lambda: site.receive(text, to=user)) >= 500
     await_empty_queues()
     assert not any(map(remote.having, marks))
 
@@ -170,7 +187,8 @@ def a_forward_passes_spf_and_only_its_bounce_returns() -> None:
         mark, text = message(STRANGER, to)
         site.receive(text, to=to)
         mail = remote.await_mail(mark)
-        assert mail.sender.startswith("SRS0=") and mail.recipients == [AWAY], mail
+        assert mail.sender.startswith("SRS0="), mail
+        assert mail.recipients == [AWAY], mail
         assert outside.spf(mail) == "pass" and not signer(mail.text)
         assert f"From: {STRANGER}".encode() in mail.text
     assert any('"passed on"' in server.log("murder-rspamd")
@@ -189,7 +207,8 @@ def a_forward_passes_spf_and_only_its_bounce_returns() -> None:
 def spam_goes_to_junk_also_for_an_alias_with_outside_members() -> None:
     first.ctl("alias", "add", "guests@" + DOMAIN, AWAY)
     marks = []
-    for to, user in ((forwarder(), forwarder()), ("guests@" + DOMAIN, POSTMASTER)):
+    for to, user in ((forwarder(), forwarder()),
+                     ("guests@" + DOMAIN, POSTMASTER)):
         mark, text = message(STRANGER, to, *SPAM)
         site.receive(text, to=to)
         assert site.folder_of(mark, user)[0] == "Junk"
@@ -219,7 +238,8 @@ def it_is_no_open_relay() -> None:
                     client.ehlo()
                     assert not client.has_extn("xclient")
                     client.mail(sender)
-                    assert client.docmd(f"RCPT TO:<{to}>")[0] >= 400, (sender, to)
+                    code = client.docmd(f"RCPT TO:<{to}>")[0]
+                    assert code >= 400, (sender, to)
     with smtp(first.address, 587) as client:
         client.starttls(context=ANY_CERTIFICATE)
         assert refusal(lambda: client.sendmail(JANE, AWAY, "x")) >= 500
@@ -230,12 +250,14 @@ def it_is_no_open_relay() -> None:
 
 @test
 def only_the_public_ports_are_open_and_the_tunnel_needs_the_secret() -> None:
-    ports = set(re.findall(r"(?:0\.0\.0\.0|\*):(\d+)", first.run("ss", "-Hltn")))
-    assert ports == set("25 80 143 443 465 587 993 2005 2006 4190".split()), ports
+    ports = re.findall(r"(?:0\.0\.0\.0|\*):(\d+)", first.run("ss", "-Hltn"))
+    assert set(map(int, ports)) == {25, 80, 143, 443, 465, 587, 993, 2005, 2006,
+                                    4190}, ports
     with socket.create_connection((first.address, 2006), 30) as link:
         link.sendall(b"PROXY TCP4 192.0.2.9 192.0.2.1 1 2\r\n")
         try:
-            with ANY_CERTIFICATE.wrap_socket(link, server_hostname="lmtp") as tls:
+            with ANY_CERTIFICATE.wrap_socket(
+                    link, server_hostname="lmtp") as tls:
                 assert tls.recv(100) == b""
         except ssl.SSLError as error:
             assert "CERTIFICATE_REQUIRED" in str(error), error
@@ -266,7 +288,7 @@ def all_filters_learn_also_one_that_is_down() -> None:
         assert client.uid("MOVE", uid, "Junk")[0] == "OK"
     site.servers[2].run("podman", "start", "murder-rspamd")
     site.await_health()
-    until(lessons, accept=lambda now: now == [n + 1 for n in before], interval=1)
+    until(lessons, accept=[n + 1 for n in before].__eq__, interval=1)
 
 
 def certificates() -> set[str]:
@@ -281,22 +303,24 @@ def banner() -> list[bytes]:
 
 @test
 def one_certificate_serves_all_and_settings_recreate_no_container() -> None:
-    containers_before = first.run("podman", "ps", "--quiet", "--sort=id")
+    before = first.run("podman", "ps", "--quiet", "--sort=id")
     assert len(certificates()) == 1
-    pem = run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-noenc", "-days",
-              "90", "-subj", "/CN=mail." + DOMAIN, "-keyout", "-")
+    pem = run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-noenc",
+              "-days", "90", "-subj", "/CN=mail." + DOMAIN, "-keyout", "-")
     with contextlib.ExitStack() as stack:
         clients = [stack.enter_context(imap(server.address, JANE))
                    for server in site.servers]
         first.execute("murder", "sh", "-c", "cat >/tmp/new.pem && murderctl "
-                      "certificate install /tmp/new.pem /tmp/new.pem", stdin=pem)
+                      "certificate install /tmp/new.pem /tmp/new.pem",
+                      stdin=pem)
         until(certificates, interval=1,
               accept=lambda found: len(found) == 1 and found.pop() in pem)
         assert all(client.noop()[0] == "OK" for client in clients)
     with open(first.settings / "main.cf", "a", encoding="utf-8") as file:
         file.write("smtpd_banner = $myhostname\r\n  is here\r\n")
     first.run("podman", "restart", "murder-postfix")
-    until(banner, accept=b"220 mx1.example.org is here".split().__eq__, interval=1)
+    until(banner, accept=b"220 mx1.example.org is here".split().__eq__,
+          interval=1)
     for server in site.all:
         (server.settings / "sieve/own.sieve").write_text(
             'require "fileinto"; if exists "X-Own" { fileinto "Junk"; }')
@@ -305,7 +329,7 @@ def one_certificate_serves_all_and_settings_recreate_no_container() -> None:
     mark, text = message(STRANGER, JANE, "X-Own: 1")
     site.receive(text)
     assert site.folder_of(mark)[0] == "Junk"
-    assert first.run("podman", "ps", "--quiet", "--sort=id") == containers_before
+    assert first.run("podman", "ps", "--quiet", "--sort=id") == before
 
 
 site.tests.run()

@@ -9,19 +9,21 @@ from typing import NoReturn
 
 from . import processes, settings
 from .processes import CERTIFICATE, SHARED, STATE
-from .settings import FOLDER, SHIPPED, Settings
+from .settings import FOLDER, SHIPPED, Refusal, Settings
 
 CONFIG = Path("/run/postfix")  # the image's MAIL_CONFIG
 SPOOL = Path("/var/spool/postfix")
 SRS_SECRET = Path("/run/srs.secret")
 QUEUE = STATE / "queue"
+FORMS = {"main.cf": (r"[^\s=]+\s*=", "NAME = VALUE"),
+         "master.cf": (r"(\S+\s+){7}\S", "the eight fields of a service")}
 
 
 def entries(text: str) -> list[str]:
     """The logical lines of main.cf or master.cf."""
     lines = [line for line in text.splitlines()
              if line.strip() and not line.lstrip().startswith("#")]
-    return [entry for entry in re.split(r"\n(?=\S)", "\n".join(lines)) if entry]
+    return re.split(r"\n(?=\S)", "\n".join(lines)) if lines else []
 
 
 def merge(texts: list[str], key: str) -> dict[str, str]:
@@ -31,7 +33,15 @@ def merge(texts: list[str], key: str) -> dict[str, str]:
 
 
 def own_file(name: str) -> str:
-    return settings.read_text(name) if (FOLDER / name).exists() else ""
+    """Postfix would name a line of the merged file, or join it to another."""
+    text = settings.read_text(name) if (FOLDER / name).exists() else ""
+    pattern, form = FORMS[name]
+    for entry in entries(text):
+        if not re.match(pattern, entry):
+            number = text.splitlines().index(entry.splitlines()[0]) + 1
+            raise Refusal(f"{FOLDER / name}:{number}: it needs {form}, from "
+                          "the first column")
+    return text
 
 
 def render(site: Settings, me: str, base: Path) -> dict[str, str]:
@@ -42,9 +52,9 @@ def render(site: Settings, me: str, base: Path) -> dict[str, str]:
                 (SHIPPED / "postfix" / name).read_text(), generated,
                 own_file(name)]
 
-    main = merge(texts("main.cf", f"mydomain = {site.domain}\nmyhostname = {me}"),
-                 r"^\s*([^\s=]*)()")
-    master = merge(texts("master.cf"), r"^\s*(\S+)\s*(\S*)")
+    names = f"mydomain = {site.domain}\nmyhostname = {me}"
+    main = merge(texts("main.cf", names), r"^([^\s=]+)()")
+    master = merge(texts("master.cf"), r"^(\S+)\s+(\S+)")
     del master["2025/inet"]  # any user of the machine could relay there
     return {name: "\n".join(merged.values()) + "\n"
             for name, merged in (("main.cf", main), ("master.cf", master))}
@@ -52,8 +62,9 @@ def render(site: Settings, me: str, base: Path) -> dict[str, str]:
 
 def summarise_queue() -> None:
     count, oldest = 0, None
-    with subprocess.Popen(["postqueue", "-j"], stdout=subprocess.PIPE, text=True,
-                          stderr=subprocess.DEVNULL, errors="replace") as listing:
+    with subprocess.Popen(["postqueue", "-j"], stdout=subprocess.PIPE,
+                          stderr=subprocess.DEVNULL, text=True,
+                          errors="replace") as listing:
         for message in map(json.loads, listing.stdout or ()):
             count += 1
             if not oldest or message["arrival_time"] < oldest["arrival_time"]:
@@ -67,7 +78,8 @@ def run(site: Settings, me: str) -> NoReturn:
     CONFIG.mkdir(exist_ok=True)
     for name, text in render(site, me, Path("/etc/postfix")).items():
         processes.write(CONFIG / name, text, 0o644)
-    processes.make_folder(Path("/run/postfix-data"), "postfix", "postfix", 0o700)
+    processes.make_folder(Path("/run/postfix-data"), "postfix", "postfix",
+                          0o700)
     # The services haproxy/* have their sockets in the shared volume.
     (SPOOL / "pid/unix.haproxy").mkdir(parents=True, exist_ok=True)
     processes.make_folder(SPOOL / "public", "postfix", "postdrop", 0o710)

@@ -1,7 +1,6 @@
 """What the postmaster has written in /etc/murder-site."""
 
 import dataclasses
-import hashlib
 import hmac
 import ipaddress
 import re
@@ -41,8 +40,8 @@ class Settings:
 def dns_name(text: str) -> str:
     name = text.lower().removesuffix(".")
     if not re.fullmatch(rf"({LABEL}\.)+(?!\d+$){LABEL}", name):
-        raise ValueError(f"{text!r} is no name like mail.example.org; give an "
-                         "international one in its xn-- form")
+        raise ValueError(f"{text!r} is no name like mail.example.org; give "
+                         "an international one in its xn-- form")
     return name
 
 
@@ -70,7 +69,8 @@ def parse(text: str, file: str) -> Settings:
             raise Refusal(f"{file}:{number}: it needs NAME=VALUE, with one of "
                           + ", ".join(KEYS))
         if key in places:
-            raise Refusal(f"{file}:{number}: {key} is also set at {places[key]}")
+            raise Refusal(f"{file}:{number}: {key} is also set at "
+                          + places[key])
         values[key], places[key] = value.strip("\"'"), f"{file}:{number}"
     try:
         domain = dns_name(values[key := "MAIL_DOMAIN"])
@@ -110,7 +110,7 @@ def derive(purpose: str) -> str:
     secret = read_text("secret").strip()
     if len(secret) < SECRET_MIN:
         raise Refusal(f"{FOLDER}/secret has less than {SECRET_MIN} characters")
-    return hmac.new(secret.encode(), purpose.encode(), hashlib.sha256).hexdigest()
+    return hmac.digest(secret.encode(), purpose.encode(), "sha256").hex()
 
 
 def addresses(name: str) -> list[str]:
@@ -136,7 +136,8 @@ def is_local(address: str) -> bool:
 
 def this_machine(site: Settings) -> str:
     host = socket.gethostname().lower()
-    names = [name for name in site.machines if f"{name}.".startswith(host + ".")]
+    names = [name for name in site.machines
+             if f"{name}.".startswith(host + ".")]
     if len(names) != 1:
         names = [name for name in site.machines
                  if any(map(is_local, addresses(name)))]

@@ -1,6 +1,7 @@
 """The first steps of a site: its folder of settings, and its first accounts."""
 
 import json
+import os
 import secrets
 import string
 import subprocess
@@ -18,6 +19,7 @@ def new(domain: str, servers: list[str], witness: str) -> None:
         raise Refusal(f"{FOLDER} is not empty; nothing was changed")
     site = settings.parse(f"MAIL_DOMAIN={domain}\nSERVERS={' '.join(servers)}\n"
                           f"WITNESS={witness}", "the arguments")
+    os.umask(0o022)  # the programs read their files as other users
     processes.make_folder(FOLDER, "root", "root", 0o755)
     names = (site.host, *site.servers, "autoconfig." + site.domain)
     for file in (SHIPPED / "etc").iterdir():
@@ -29,8 +31,8 @@ def new(domain: str, servers: list[str], witness: str) -> None:
         processes.write(FOLDER / name, secrets.token_hex(32) + "\n")
     for name in ("sieve", "rspamd"):
         processes.make_folder(FOLDER / name, "root", "root", 0o755)
-    print(f"Wrote {FOLDER}. Copy it to each machine, and keep a copy elsewhere: "
-          "backups need it.")
+    print(f"Wrote {FOLDER}. Copy it to each machine, and keep a copy "
+          "elsewhere: backups need it.")
     if len(site.machines) < 3:
         print("With fewer than three machines, none may fail.")
 
@@ -68,7 +70,8 @@ def init() -> None:
                                ("postmaster@" + site.domain,)):
             if name not in users:
                 password = secrets.token_hex(12)
-                output("murderctl", "user", "add", *options, name, stdin=password)
+                output("murderctl", "user", "add", *options, name,
+                       stdin=password)
                 print(f"The password of {name} is {password}")
                 if name == "admin":
                     output("murderctl", "user", "set", "--admin", name)
