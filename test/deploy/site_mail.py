@@ -102,6 +102,18 @@ def each_server_takes_mail_and_signs_with_the_same_key() -> None:
 
 
 @test
+def mail_with_8_bits_or_without_a_header_keeps_its_signature() -> None:
+    for mark, header in (("eight bits", f"From: {JANE}\r\nMIME-Version: 1.0\r\n"
+                          "Content-Transfer-Encoding: 8bit\r\n"),
+                         ("no fields", "")):
+        with submission(first.address, JANE) as client:
+            client.sendmail(JANE, STRANGER, f"{header}Subject: {mark}\r\n\r\n"
+                            "Grüße\r\n".encode())
+        text = remote.await_mail(mark).text
+        assert signer(text) == DOMAIN and b"\nmessage-id: <" in text.lower()
+
+
+@test
 def a_further_domain_has_its_own_key_which_can_be_rotated() -> None:
     other, user = "example.com", "kim@example.com"
     first.ctl("domain", "add", other)
@@ -142,7 +154,7 @@ def a_login_cannot_sign_for_another() -> None:
                    f'"\\"J\\" for {BOSS}" <{JANE}>',
                    f"=?utf-8?q?Doe=2C_Jane?=\r\n <{JANE}>"):
         mark, text = message(author, STRANGER)
-        submit(text)
+        assert not refusal(functools.partial(submit, text)), author
         assert signer(remote.await_mail(mark).text) == DOMAIN, author
 
 
@@ -176,8 +188,12 @@ def own_mail_may_return_by_a_list_or_with_its_signature() -> None:
     assert not signer(remote.await_mail(mark).text)
     mark, text = message(BOSS, STRANGER)
     submit(text, user=BOSS)
-    site.receive(remote.await_mail(mark).text.decode(), at=site.servers[2])
+    signed = remote.await_mail(mark).text.decode()
+    site.receive(signed, at=site.servers[2])
     assert site.folder_of(mark)[0] == "INBOX"
+    first.run("curl", "-sf", "smtp://127.0.0.1/mx." + REMOTE, "--mail-from",
+              STRANGER, "--mail-rcpt", BOSS, "-T", "-", stdin=signed)
+    assert site.folder_of(mark, BOSS)[0] == "INBOX", "from a private address"
 
 
 @test
@@ -201,6 +217,10 @@ def a_forward_passes_spf_and_only_its_bounce_returns() -> None:
             send, "", mail.sender.replace("=sam", "=kim"))) >= 500
         send("", mail.sender)
         assert remote.await_mail(mark).recipients == [STRANGER]
+    for author, *fields in ((BOSS,), (STRANGER, *SPAM)):
+        text = message(author, mail.sender, *fields)[1]
+        assert refusal(functools.partial(site.receive, text, "",
+                                         mail.sender)) >= 500
 
 
 @test
@@ -316,8 +336,11 @@ def one_certificate_serves_all_and_settings_recreate_no_container() -> None:
         until(certificates, interval=1,
               accept=lambda found: len(found) == 1 and found.pop() in pem)
         assert all(client.noop()[0] == "OK" for client in clients)
-    with open(first.settings / "main.cf", "a", encoding="utf-8") as file:
-        file.write("smtpd_banner = $myhostname\r\n  is here\r\n")
+    file = first.settings / "main.cf"
+    file.write_text("# indented\n relayhost = [192.0.2.9]\n")
+    first.run("podman", "restart", "murder-postfix")
+    until(lambda: "main.cf:2: it needs" in first.log("murder-postfix"))
+    file.write_text("\ufeffsmtpd_banner = $myhostname\r\n  is here\r\n", "utf-8")
     first.run("podman", "restart", "murder-postfix")
     until(banner, accept=b"220 mx1.example.org is here".split().__eq__,
           interval=1)

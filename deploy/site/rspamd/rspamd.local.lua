@@ -211,6 +211,15 @@ local function is_vouched_for(task, own)
   return true
 end
 
+local function is_for_srs_address(task)
+  for _, recipient in ipairs(task:get_recipients("smtp") or {}) do
+    if (recipient.user or ""):lower():find("^srs[01][=+-]") then
+      return true
+    end
+  end
+  return false
+end
+
 local function judge_outside(task)
   local own = task:cache_get(NAME)
   if not own then
@@ -219,7 +228,13 @@ local function judge_outside(task)
       defer(task)
     end
     return
-  elseif is_vouched_for(task, own) then
+  end
+  local is_vouched = is_vouched_for(task, own)
+  if is_for_srs_address(task)
+      and (not is_vouched or task:get_metric_action() == "add header") then
+    -- It would leave the site without passing a Junk folder.
+    return task:set_pre_result("reject", "Spam is not passed on", NAME)
+  elseif is_vouched then
     return
   elseif task:has_symbol("R_SPF_DNSFAIL") or task:has_symbol("R_DKIM_TEMPFAIL") then
     return defer(task)
