@@ -114,6 +114,15 @@ def mail_with_8_bits_or_without_a_header_keeps_its_signature() -> None:
 
 
 @test
+def an_internationalized_sender_is_no_spam() -> None:
+    sender = "säm@" + REMOTE
+    mark, text = message(f"Sam <{sender}>", JANE)
+    with smtp(first.address) as client:
+        client.sendmail(sender, JANE, text.encode(), ["SMTPUTF8"])
+    assert site.folder_of(mark)[0] == "INBOX"
+
+
+@test
 def a_further_domain_has_its_own_key_which_can_be_rotated() -> None:
     other, user = "example.com", "kim@example.com"
     first.ctl("domain", "add", other)
@@ -340,7 +349,8 @@ def one_certificate_serves_all_and_settings_recreate_no_container() -> None:
     file.write_text("# indented\n relayhost = [192.0.2.9]\n")
     first.run("podman", "restart", "murder-postfix")
     until(lambda: "main.cf:2: it needs" in first.log("murder-postfix"))
-    file.write_text("\ufeffsmtpd_banner = $myhostname\r\n  is here\r\n", "utf-8")
+    file.write_text("\ufeffsmtpd_banner = $myhostname\r\n  is here\r\n",
+                    "utf-8")
     first.run("podman", "restart", "murder-postfix")
     until(banner, accept=b"220 mx1.example.org is here".split().__eq__,
           interval=1)

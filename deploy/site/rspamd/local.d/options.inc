@@ -1,3 +1,0 @@
-# Otherwise mail from a private address, such as a gateway's, could pass neither
-# DKIM nor SPF.
-check_local = true;
