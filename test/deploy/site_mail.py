@@ -365,4 +365,13 @@ def one_certificate_serves_all_and_settings_recreate_no_container() -> None:
     assert first.run("podman", "ps", "--quiet", "--sort=id") == before
 
 
+@test
+def init_adds_no_second_postmaster_after_a_rename() -> None:
+    """The last case, as it renames the site's domain."""
+    first.ctl("domain", "rename", DOMAIN, "new.example", "--yes")
+    assert "the site's domain is new.example" in first.execute(
+        "murder", "sh", "-c", "murder-site init 2>&1", check=False)
+    assert POSTMASTER not in first.ctl("user", "list")
+
+
 site.tests.run()

@@ -62,8 +62,14 @@ def init() -> None:
     """May be repeated: it adds only what is missing."""
     site = settings.read()
     users = await_users()
-    output("murderctl", "domain", "add", "--if-missing", "--", site.domain)
     prober, probe_password = probe.account(site)
+    probers = {name for name in users if name.startswith(probe.USER + "@")}
+    if probers and prober not in probers:
+        # A second postmaster would get the mail for the old address.
+        raise Refusal(f"the site's domain is {min(probers).partition('@')[2]}; "
+                      "after a rename, change MAIL_DOMAIN in site.conf, and "
+                      "set MAIL_HOST to keep that name")
+    output("murderctl", "domain", "add", "--if-missing", "--", site.domain)
     # The probe's account comes last, so with it the others have been added.
     if prober not in users:
         for name, *options in (("admin", "--no-mailbox"),
