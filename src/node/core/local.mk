@@ -7,6 +7,7 @@ src_node_libnode_a_SOURCES += \
 	src/node/core/cluster_clock.c src/node/core/cluster_clock.h \
 	src/node/core/events.c src/node/core/events.h \
 	src/node/core/group_hooks.c src/node/core/group_hooks.h \
+	src/node/core/read_set.c src/node/core/read_set.h \
 	src/node/core/id_set.h \
 	src/node/core/identity.c src/node/core/identity.h \
 	src/node/core/keeper.c src/node/core/keeper.h \

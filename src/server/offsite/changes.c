@@ -1,70 +1,28 @@
 /*
  * The feed of changes (changes.h).
  *
- * A token is a hash of a table and of the first bytes of a key. A listed tree
- * has one for each range that was read for it, and a written key has one for
- * each of its prefixes. So no code needs to know which rows make up a tree.
+ * A listed tree has a token (journal.h) for each range that was read for it. So
+ * no code needs to know which rows make up a tree.
  */
 #include "server/offsite/changes.h"
 
 #include <stdlib.h>
 
 #include "base/compare.h"
-#include "base/text/letter_case.h"
-#include "base/text/unicode.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/mailboxes/names.h"
 #include "cluster/mailgroup/mailgroup_row.h"
+#include "node/core/read_set.h"
 #include "raft/apply/history.h"
 #include "raft/apply/meta.h"
 
 /* ---- tokens ---- */
 
-/* FNV-1a, which gives the hashes of all prefixes in one go. */
-static uint64_t hash_more(uint64_t hash, uint32_t unit)
-{
-	return (hash ^ unit) * UINT64_C(0x100000001b3);
-}
-
-static uint64_t hash_first(unsigned table, bool any_case)
-{
-	return hash_more(hash_more(UINT64_C(0xcbf29ce484222325), table),
-			 any_case);
-}
-
-/* Takes a byte, or else a folded character. False: there is none. */
-static bool take_unit(struct slice *key, bool any_case, uint32_t *unit_r)
-{
-	uint32_t cases[LETTER_CASES_MAX];
-	size_t len = 1;
-
-	if (key->len == 0)
-		return false;
-	*unit_r = key->data[0];
-	if (any_case)
-		len = utf8_decode(*key, unit_r);
-	if (any_case && len > 0 && letter_cases(*unit_r, cases) > 0)
-		*unit_r = cases[0];
-	*key = slice_from(*key, len);
-	return len > 0;
-}
-
-static void add_token(struct buf *tokens, uint64_t hash)
-{
-	uint32_t token = (uint32_t)xxh3(slice_of(&hash, sizeof(hash)));
-
-	buf_add(tokens, &token, sizeof(token));
-}
-
 void changes_trace(void *tokens, const struct store_range *range)
 {
-	uint64_t hash = hash_first(range->table, range->any_case);
-	struct slice rest = range->prefix;
-	uint32_t unit;
+	uint32_t token = store_range_token(range);
 
-	while (take_unit(&rest, range->any_case, &unit))
-		hash = hash_more(hash, unit);
-	add_token(tokens, hash);
+	buf_add(tokens, &token, sizeof(token));
 }
 
 void changes_trace_mailbox(struct buf *tokens, struct slice name)
@@ -74,19 +32,6 @@ void changes_trace_mailbox(struct buf *tokens, struct slice name)
 	changes_trace(tokens,
 		      &(struct store_range){ .table = DIRECTORY_TABLE_MAILBOX,
 					     .prefix = store_key_slice(&key) });
-}
-
-static void add_prefixes(struct buf *tokens, unsigned table, struct slice key,
-			 bool any_case)
-{
-	uint64_t hash = hash_first(table, any_case);
-	uint32_t unit;
-
-	add_token(tokens, hash);
-	while (take_unit(&key, any_case, &unit)) {
-		hash = hash_more(hash, unit);
-		add_token(tokens, hash);
-	}
 }
 
 json_t *changes_take_tokens(struct buf *tokens)
@@ -193,14 +138,6 @@ static json_t *read_journal(struct store_txn *txn, const json_t *request,
 
 /* ---- the directory ---- */
 
-/* Every command writes these. Of them, a listing needs only the level. */
-static bool filter_directory(unsigned *table, struct slice *key unused_arg)
-{
-	return *table >= REPLICA_TABLE_COUNT &&
-	       *table != DIRECTORY_TABLE_COUNTER &&
-	       *table != DIRECTORY_TABLE_CHANGE;
-}
-
 static void add_tree(json_t *answer, struct slice name, struct slice user)
 {
 	struct buf key = { 0 };
@@ -247,8 +184,8 @@ static void add_entries(json_t *answer, struct store_txn *txn,
 
 	field_set(answer, "trees", json_object());
 	while (store_journal_next(&entries, &table, &key)) {
-		add_prefixes(&tokens, table, key, false);
-		add_prefixes(&tokens, table, key, true);
+		store_key_tokens(table, key, false, &tokens);
+		store_key_tokens(table, key, true, &tokens);
 		add_new(answer, txn, table, key);
 	}
 	field_set(answer, "reads", changes_take_tokens(&tokens));
@@ -264,7 +201,7 @@ enum err changes_of_directory(struct store_txn *txn, const json_t *request,
 	enum err err;
 
 	directory_counters_get(txn, &counters);
-	*answer_r = read_journal(txn, request, filter_directory,
+	*answer_r = read_journal(txn, request, journal_filter_of(0),
 				 counters.feature_level, &entries);
 	/* The position can be past writes that `txn` does not see. */
 	err = store_journal_catch_up(txn, &newer);
@@ -279,32 +216,6 @@ enum err changes_of_directory(struct store_txn *txn, const json_t *request,
 
 /* ---- a mail group ---- */
 
-/*
- * All that a backup reads of a mailbox has a key that begins with its id. A
- * table that is missing here only adds ids that no mailbox has.
- */
-static bool filter_group(unsigned *table, struct slice *key)
-{
-	static const unsigned others[] = {
-		MAILGROUP_TABLE_DELIVERED, MAILGROUP_TABLE_DELIVERED_TIME,
-		MAILGROUP_TABLE_TIME,      MAILGROUP_TABLE_BY_BODY,
-		MAILGROUP_TABLE_BODY_SUM,  MAILGROUP_TABLE_EVENT,
-		MAILGROUP_TABLE_OUTBOX,    MAILGROUP_TABLE_EMAILS,
-		MAILGROUP_TABLE_OBJECT,    MAILGROUP_TABLE_OBJECT_DEAD,
-		MAILGROUP_TABLE_PLACE,     MAILGROUP_TABLE_PACKED,
-		MAILGROUP_TABLE_HEAD,
-	};
-
-	if (*table < REPLICA_TABLE_COUNT || key->len < sizeof(uint64_t))
-		return false;
-	for (size_t i = 0; i < ARRAY_LEN(others); i++)
-		if (*table == others[i])
-			return false;
-	*table = 0;
-	*key = slice_first(*key, sizeof(uint64_t));
-	return true;
-}
-
 /* These give the status of a mailbox that has no row. */
 static uint64_t context_of_group(struct store_txn *txn)
 {
@@ -318,7 +229,7 @@ static uint64_t context_of_group(struct store_txn *txn)
 json_t *changes_of_group(struct store_txn *txn, const json_t *request)
 {
 	struct buf entries = { 0 };
-	json_t *answer = read_journal(txn, request, filter_group,
+	json_t *answer = read_journal(txn, request, journal_filter_of(1),
 				      context_of_group(txn), &entries);
 	json_t *ids = json_array();
 	struct slice key;
@@ -338,6 +249,5 @@ json_t *changes_of_group(struct store_txn *txn, const json_t *request)
 
 void changes_keep(struct store_txn *txn, uint32_t group, bool is_kept)
 {
-	store_journal_keep(txn, group == 0 ? filter_directory : filter_group,
-			   is_kept);
+	store_journal_keep(txn, journal_filter_of(group), is_kept);
 }

@@ -9,11 +9,14 @@
  */
 #include "store/tables/journal_impl.h"
 
+#include "base/compare.h"
 #include "base/digest.h"
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/pack.h"
 #include "base/random.h"
+#include "base/text/letter_case.h"
+#include "base/text/unicode.h"
 #include "base/threads/mutex.h"
 #include "store/tables/env_impl.h"
 
@@ -121,12 +124,14 @@ static uint64_t end_of_oldest(const struct journal *journal)
 	return end_of(journal) - rest.len;
 }
 
-/* Unless it is kept, drops what was read. If nothing was, the reader is gone.
+/*
+ * Unless it is kept, it drops only what was read, and stops if nothing was. One
+ * reader's mark must not cost the others all that they have yet to read.
  */
 static void make_room(struct journal *journal)
 {
-	uint64_t first =
-		journal->is_kept ? end_of_oldest(journal) : journal->read;
+	uint64_t first = min_u64(end_of_oldest(journal),
+				 journal->is_kept ? UINT64_MAX : journal->read);
 	struct slice rest;
 
 	if (first <= journal->first) {
@@ -275,4 +280,66 @@ bool store_journal_next(struct slice *entries, unsigned *table_r,
 		if (*table_r != INDEX_TABLE)
 			return true;
 	return false;
+}
+
+/* ---- tokens ---- */
+
+/* FNV-1a, which gives the hashes of all prefixes in one go. */
+static uint64_t hash_more(uint64_t hash, uint32_t unit)
+{
+	return (hash ^ unit) * UINT64_C(0x100000001b3);
+}
+
+static uint64_t hash_first(unsigned table, bool any_case)
+{
+	return hash_more(hash_more(UINT64_C(0xcbf29ce484222325), table),
+			 any_case);
+}
+
+/* Takes a byte, or else a folded character. False: there is none. */
+static bool take_unit(struct slice *key, bool any_case, uint32_t *unit_r)
+{
+	uint32_t cases[LETTER_CASES_MAX];
+	size_t len = 1;
+
+	if (key->len == 0)
+		return false;
+	*unit_r = key->data[0];
+	if (any_case)
+		len = utf8_decode(*key, unit_r);
+	if (any_case && len > 0 && letter_cases(*unit_r, cases) > 0)
+		*unit_r = cases[0];
+	*key = slice_from(*key, len);
+	return len > 0;
+}
+
+static uint32_t token_of(uint64_t hash)
+{
+	return (uint32_t)xxh3(slice_of(&hash, sizeof(hash)));
+}
+
+uint32_t store_range_token(const struct store_range *range)
+{
+	uint64_t hash = hash_first(range->table, range->any_case);
+	struct slice rest = range->prefix;
+	uint32_t unit;
+
+	while (take_unit(&rest, range->any_case, &unit))
+		hash = hash_more(hash, unit);
+	return token_of(hash);
+}
+
+void store_key_tokens(unsigned table, struct slice key, bool any_case,
+		      struct buf *tokens)
+{
+	uint64_t hash = hash_first(table, any_case);
+	uint32_t unit;
+
+	for (;; hash = hash_more(hash, unit)) {
+		uint32_t token = token_of(hash);
+
+		buf_add(tokens, &token, sizeof(token));
+		if (!take_unit(&key, any_case, &unit))
+			return;
+	}
 }

@@ -74,6 +74,7 @@ typedef void store_tracer(void *arg, const struct store_range *range);
 
 /* Until the transaction ends, or `tracer` is NULL. */
 void store_trace(struct store_txn *txn, store_tracer *tracer, void *arg);
+bool store_is_traced(const struct store_txn *txn);
 
 /*
  * For a search that passes over rows on which its result does not depend: the
@@ -81,5 +82,13 @@ void store_trace(struct store_txn *txn, store_tracer *tracer, void *arg);
  */
 void store_trace_instead(struct store_cursor *cursor,
 			 const struct store_range *range);
+
+/* ---- tokens: hashes of a table and of the first bytes of a key ---- */
+
+uint32_t store_range_token(const struct store_range *range);
+
+/* Appends a uint32_t for each range of this kind that has the key. */
+void store_key_tokens(unsigned table, struct slice key, bool any_case,
+		      struct buf *tokens);
 
 #endif

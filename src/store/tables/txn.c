@@ -369,6 +369,11 @@ void store_trace(struct store_txn *txn, store_tracer *tracer, void *arg)
 	txn->tracer_arg = arg;
 }
 
+bool store_is_traced(const struct store_txn *txn)
+{
+	return txn->tracer != NULL;
+}
+
 static void trace(struct store_txn *txn, unsigned table, struct slice prefix)
 {
 	if (txn->tracer)

@@ -20,6 +20,7 @@ test_unit_node_unit_node_SOURCES = \
 	test/unit/node/core/test_events.c \
 	test/unit/node/core/test_id_set.c \
 	test/unit/node/core/test_identity.c \
+	test/unit/node/core/test_read_set.c \
 	test/unit/node/core/test_roster.c \
 	test/unit/node/flow/test_flow.c \
 	test/unit/node/flow/test_job.c \

@@ -54,8 +54,7 @@ static bool add_share(void *arg, const struct access *access, struct slice name)
 	struct shares *shares = arg;
 	struct buf folder = { 0 };
 
-	if (!names_is_owner(name, access->user) &&
-	    slice_set_add(&shares->seen, name) &&
+	if (slice_set_add(&shares->seen, name) &&
 	    may_list(access->txn, &shares->actor, name) &&
 	    namespace_to_client(&shares->view, name, &folder) &&
 	    admin_list_matches(shares->call, buf_slice(&folder)))
@@ -81,7 +80,7 @@ static void list_shares(struct admin_call *call, struct store_txn *txn,
 		return;
 	shares.actor = actor_of(call, txn, &shares.user);
 	user_names_view(settings, access.user, &shares.view);
-	mail_find_shares(&access, &call->arena, add_share, &shares);
+	mail_find_shares(call->node, &access, &call->arena, add_share, &shares);
 	slice_set_fini(&shares.seen);
 }
 

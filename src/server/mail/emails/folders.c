@@ -14,6 +14,7 @@
 #include "node/settings/user_names.h"
 #include "server/accounts/recipient/restore_guard.h"
 #include "server/mail/mailbox/mail_find.h"
+#include "server/mail/mailbox/memo.h"
 
 /* NOLINTNEXTLINE(misc-redundant-expression): two layers define it */
 _Static_assert(JMAP_FORMER_INBOX == DIRECTORY_FORMER_INBOX,
@@ -39,7 +40,7 @@ struct lister {
 	struct slice root_path;
 	struct buf entries; /* by name */
 	struct buf text;
-	struct emails_folders *folders;
+	struct emails_folders folders;
 };
 
 void emails_names_view(const struct settings *settings, struct slice user,
@@ -131,9 +132,9 @@ static void add_entry(struct lister *l, const struct directory_mailbox *mailbox)
 	if (shown->path.len == 0)
 		return;
 	if (l->entries.len == 0) {
-		l->folders->group = mailbox->group;
-		l->folders->permit = permit;
-		l->folders->quota = mail_target(l->settings, l->txn, mailbox);
+		l->folders.group = mailbox->group;
+		l->folders.permit = permit;
+		l->folders.quota = mail_target(l->settings, l->txn, mailbox);
 	}
 	entry.name = arena_slice(l->arena, mailbox->name);
 	entry.uses = special_use_for_owner(l->settings, l->txn, mailbox);
@@ -148,7 +149,7 @@ static void add_entry(struct lister *l, const struct directory_mailbox *mailbox)
 		shown->role = JMAP_ROLE_INBOX;
 		shown->is_subscribed |= key->root == key->reader;
 		if (shown->rights & JMAP_MAY_CREATE_CHILD)
-			l->folders->top = l->root_path;
+			l->folders.top = l->root_path;
 	}
 	entry.traits = traits_of(shown->rights, entry.name, entry.uses);
 	buf_add(&l->entries, &entry, sizeof(entry));
@@ -219,50 +220,76 @@ static uint64_t digest_of(struct lister *l, const struct entry *entry)
 	return xxh3(buf_slice(&l->text));
 }
 
-static void finish(struct lister *l, struct entry *entries, size_t count)
+/* Writes the struct, its two arrays, and then the bytes of their slices. */
+static void finish(struct lister *l, struct entry *entries, size_t count,
+		   struct buf *out)
 {
-	struct emails_folders *folders = l->folders;
-	bool is_own = l->reader->key.root == l->reader->key.reader;
+	struct emails_folders *folders = &l->folders;
+	struct emails_listed *listed =
+		arena_zalloc(l->arena, count, sizeof(*listed));
 	uint8_t taken = 0;
 
 	for (size_t i = 0; i < count; i++)
 		place(l, entries, count, &entries[i]);
 	qsort(entries, count, sizeof(*entries), compare_u64);
 	folders->count = count;
-	if (is_own)
+	if (l->reader->key.root == l->reader->key.reader)
 		folders->top = l->root_path;
-	folders->shown = arena_zalloc(l->arena, count, sizeof(*folders->shown));
-	folders->listed =
-		arena_zalloc(l->arena, count, sizeof(*folders->listed));
 	for (size_t i = 0; i < count; i++) {
 		give_role(&entries[i], &taken);
-		folders->shown[i] = entries[i].shown;
-		folders->listed[i] =
-			(struct emails_listed){ entries[i].id,
-						digest_of(l, &entries[i]),
-						entries[i].traits };
-		folders->digest += folders->listed[i].digest;
+		listed[i] = (struct emails_listed){ entries[i].id,
+						    digest_of(l, &entries[i]),
+						    entries[i].traits };
+		folders->digest += listed[i].digest;
 		if (entries[i].traits & EMAILS_READ)
 			folders->readable +=
 				emails_common_digest(entries[i].id);
 	}
+	buf_add(out, folders, sizeof(*folders));
+	for (size_t i = 0; i < count; i++)
+		buf_add(out, &entries[i].shown, sizeof(entries[i].shown));
+	buf_add(out, listed, count * sizeof(*listed));
+	for (size_t i = 0; i < count; i++) {
+		buf_add_slice(out, entries[i].shown.name);
+		buf_add_slice(out, entries[i].shown.path);
+	}
+	buf_add_slice(out, folders->top);
 }
 
-enum err emails_folders_read(const struct node *node, struct store_txn *txn,
-			     const struct emails_reader *reader,
-			     struct arena *arena,
-			     struct emails_folders *folders_r)
+/* Points the pointers in what `finish` wrote at those bytes. */
+static struct emails_folders folders_in(void *bytes)
 {
-	const struct settings *settings = node->settings;
+	struct emails_folders *head = bytes;
+	struct emails_folders folders = *head;
+	const uint8_t *text;
+
+	folders.shown = (void *)(head + 1);
+	folders.listed = (void *)(folders.shown + folders.count);
+	text = (const void *)(folders.listed + folders.count);
+	for (size_t i = 0; i < folders.count; i++) {
+		struct jmap_folder *shown = &folders.shown[i];
+
+		shown->name.data = text;
+		shown->path.data = text + shown->name.len;
+		text = shown->path.data + shown->path.len;
+	}
+	folders.top.data = text;
+	return folders;
+}
+
+static enum err list_folders(struct memo *memo, struct store_txn *txn,
+			     struct buf *out)
+{
+	const struct settings *settings = memo->node->settings;
+	const struct emails_reader *reader = memo->owner;
+	struct arena arena = { 0 };
 	struct lister l = { .settings = settings,
 			    .txn = txn,
 			    .reader = reader,
-			    .arena = arena,
-			    .folders = folders_r };
+			    .arena = &arena };
 	struct directory_mailbox mailbox;
 	struct directory_walk walk;
 
-	*folders_r = (struct emails_folders){ .count = 0 };
 	l.actor = actor_user(txn, user_names_site(settings), reader->user,
 			     reader->key.reader, PROOF_NONE);
 	if (!actor_is_current(txn, &l.actor))
@@ -272,7 +299,7 @@ enum err emails_folders_read(const struct node *node, struct store_txn *txn,
 	if (directory_mailbox_find(txn, reader->root, &mailbox))
 		add_entry(&l, &mailbox);
 	directory_mailbox_walk(&walk, txn,
-			       slice_str(arena_printf(arena, "%.*s.",
+			       slice_str(arena_printf(&arena, "%.*s.",
 						      SLICE_FMT(reader->root))),
 			       SLICE_NONE);
 	while (directory_mailbox_next(&walk, &mailbox))
@@ -280,12 +307,39 @@ enum err emails_folders_read(const struct node *node, struct store_txn *txn,
 	directory_walk_end(&walk);
 	if (l.entries.len > 0)
 		finish(&l, (struct entry *)(void *)l.entries.data,
-		       l.entries.len / sizeof(struct entry));
+		       l.entries.len / sizeof(struct entry), out);
+	arena_fini(&arena);
 	buf_fini(&l.entries);
 	buf_fini(&l.text);
 	permit_memo_fini(&l.memo);
 	if (reader->key.root != reader->key.reader &&
-	    restore_guard_withholds(txn, reader->root, folders_r->count > 0))
+	    restore_guard_withholds(txn, reader->root, out->len > 0))
 		return ERR_UNAVAILABLE;
-	return folders_r->count > 0 ? ERR_NONE : ERR_NOTFOUND;
+	return out->len > 0 ? ERR_NONE : ERR_NOTFOUND;
+}
+
+enum err emails_folders_read(const struct node *node, struct store_txn *txn,
+			     const struct emails_reader *reader,
+			     struct arena *arena,
+			     struct emails_folders *folders_r)
+{
+	struct emails_reader own = *reader;
+	struct memo memo = { .node = node,
+			     .kind = MEMO_EMAIL_FOLDERS,
+			     .user = reader->key.reader,
+			     .subject = reader->key.root,
+			     .read = list_folders,
+			     .owner = &own };
+	struct buf input = { 0 };
+	struct buf out = { 0 };
+	enum err err;
+
+	pack_bytes(&input, reader->user);
+	buf_add_slice(&input, reader->root);
+	memo.input = arena_take(arena, &input);
+	err = memo_read(&memo, txn, &out);
+	*folders_r = out.len > 0 ? folders_in(out.data)
+				 : (struct emails_folders){ .count = 0 };
+	arena_adopt(arena, out.data, out.len);
+	return err;
 }

@@ -21,6 +21,7 @@
 #include "node/core/node.h"
 #include "node/jobs/fill_watch.h"
 #include "raft/replica/replica.h"
+#include "server/mail/mailbox/memo.h"
 
 #define ANSWER_MAX ((size_t)16 * 1024 * 1024) /* a million folders */
 #define MANY_NEW_EMAILS 100                   /* of one plan: they need room */
@@ -388,10 +389,13 @@ static enum err judge(struct emails_plan *plan,
 	return choice.step == EMAILS_WAIT ? ERR_MOVED : ERR_NONE;
 }
 
-static enum err run_plan(struct query_run *run)
+/* Any verdict but EMAILS_CURRENT leads to a write, and may depend on bodies. */
+static enum err read_plan(struct memo *memo, struct store_txn *txn,
+			  struct buf *out)
 {
+	struct query_run *run = memo->owner;
 	struct planning planning = { .run = run };
-	struct emails_plan plan = { .txn = run->txn, .owner = &planning };
+	struct emails_plan plan = { .txn = txn, .owner = &planning };
 	struct codec codec = codec_decoder(run->request, NULL);
 	struct emails_plan_request request = { .anchor = 0 };
 	struct emails_plan_answer answer = { .anchor = 0 };
@@ -404,10 +408,11 @@ static enum err run_plan(struct query_run *run)
 		err = judge(&plan, &request, &answer);
 	if (!err) {
 		answer.bytes = buf_slice(&plan.notes);
-		codec = codec_encoder(run->answer, ANSWER_MAX);
+		codec = codec_encoder(out, ANSWER_MAX);
 		emails_plan_answer_fields(&codec, &answer);
 		err = planning.err ? planning.err : codec_end(&codec);
 	}
+	memo->is_unique = answer.verdict != EMAILS_CURRENT;
 	buf_fini(&plan.notes);
 	buf_fini(&plan.newest);
 	buf_fini(&plan.chosen);
@@ -416,6 +421,23 @@ static enum err run_plan(struct query_run *run)
 	arena_fini(&planning.listed_arena);
 	arena_fini(&planning.arena);
 	return err;
+}
+
+static enum err run_plan(struct query_run *run)
+{
+	struct codec codec = codec_decoder(run->request, NULL);
+	struct memo memo = { .node = run->node,
+			     .group = run->group,
+			     .kind = MEMO_EMAIL_PLAN,
+			     .read = read_plan,
+			     .input = run->request,
+			     .owner = run };
+	struct emails_key key = { 0 };
+
+	emails_key_fields(&codec, &key);
+	memo.user = key.reader;
+	memo.subject = key.root;
+	return memo_read(&memo, run->txn, run->answer);
 }
 
 const struct query_handler emails_plan_query = {

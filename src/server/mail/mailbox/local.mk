@@ -25,6 +25,7 @@ src_server_libserver_a_SOURCES += \
 	src/server/mail/mailbox/mail_access.h \
 	src/server/mail/mailbox/mail_find.c \
 	src/server/mail/mailbox/mail_find.h \
+	src/server/mail/mailbox/memo.c src/server/mail/mailbox/memo.h \
 	src/server/mail/mailbox/mail_log.c src/server/mail/mailbox/mail_log.h \
 	src/server/mail/mailbox/mail_rights.c \
 	src/server/mail/mailbox/mail_rights.h \

@@ -3,6 +3,7 @@
  */
 #include "server/mail/mailbox/mail_find.h"
 
+#include "base/panic.h"
 #include "cluster/directory/accounts/legal_hold.h"
 #include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/mailboxes/quota_roots.h"
@@ -10,6 +11,7 @@
 #include "node/core/account_bounds.h"
 #include "node/settings/inheritance.h"
 #include "node/settings/user_names.h"
+#include "server/mail/mailbox/memo.h"
 
 enum err mail_find(const struct namespace_view *view, struct store_txn *txn,
 		   struct slice folder, struct arena *arena,
@@ -41,32 +43,63 @@ bool mail_find_parent(const struct settings *settings, struct store_txn *txn,
 	return false;
 }
 
-/* One walk takes only so many identifiers. */
-void mail_find_shares(const struct access *access, struct arena *arena,
-		      mail_share_visit *visit, void *arg)
+/*
+ * Each name ends with a 0 byte. The index has all the user's own folders too.
+ * One walk takes only so many identifiers.
+ */
+static enum err read_shares(struct memo *memo, struct store_txn *txn,
+			    struct buf *out)
 {
+	const struct access *access = memo->owner;
 	struct slice others[IDENTITY_GROUPS_MAX];
 	struct identity who = { .user = access->user, .groups = others };
 	struct directory_shared_walk walk;
+	struct arena arena = { 0 };
 	struct buf groups = { 0 };
-	bool wants_more = true;
 	struct slice rest;
 	struct slice name;
 
 	who.group_count = acl_other_spellings(
-		access->txn, who.user, access->default_domain, arena, others);
+		txn, who.user, access->default_domain, &arena, others);
 	access_add_group_identifiers(access, &groups);
 	rest = buf_slice(&groups);
 	do {
 		while (rest.len > 0 && who.group_count < IDENTITY_GROUPS_MAX)
 			others[who.group_count++] = slice_cut(&rest, 0);
-		directory_shared_walk(&walk, access->txn, &who, 0);
-		while (wants_more && directory_shared_next(&walk, &name))
-			wants_more = visit(arg, access, name);
+		directory_shared_walk(&walk, txn, &who, 0);
+		while (directory_shared_next(&walk, &name))
+			if (!names_is_owner(name, who.user)) {
+				buf_add_slice(out, name);
+				buf_add_octet(out, 0);
+			}
 		directory_shared_walk_end(&walk);
 		who.group_count = 0;
-	} while (wants_more && rest.len > 0);
+	} while (rest.len > 0);
 	buf_fini(&groups);
+	arena_fini(&arena);
+	return ERR_NONE;
+}
+
+void mail_find_shares(const struct node *node, const struct access *access,
+		      struct arena *arena, mail_share_visit *visit, void *arg)
+{
+	struct access own = *access;
+	struct memo memo = { .node = node,
+			     .kind = MEMO_SHARES,
+			     .subject = xxh3(access->default_domain),
+			     .read = read_shares,
+			     .input = access->user,
+			     .owner = &own };
+	struct directory_user user;
+	struct buf names = { 0 };
+	struct slice rest;
+
+	if (directory_user_find(access->txn, access->user, &user))
+		memo.user = user.id;
+	MUST(!memo_read(&memo, access->txn, &names));
+	rest = arena_take(arena, &names);
+	while (rest.len > 0 && visit(arg, access, slice_cut(&rest, 0)))
+		continue;
 }
 
 bool mail_is_junk(struct slice name, uint8_t uses)

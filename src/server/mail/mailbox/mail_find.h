@@ -13,6 +13,8 @@
 #include "cluster/mailgroup/mailgroup_command.h"
 #include "node/settings/settings.h"
 
+struct node;
+
 /*
  * Finds the mail folder that is called `folder` in the view, whatever its ACL.
  * ERR_NOTFOUND: there is none, or it is foreign or in quarantine. ERR_INVALID,
@@ -36,13 +38,13 @@ must_use bool mail_find_parent(const struct settings *settings,
 
 /*
  * Visits the internal names that are shared with the user in any spelling, with
- * the user's groups, or with anyone, until `visit` returns false. A name may be
- * the user's own, and may come twice.
+ * the user's groups, or with anyone, until `visit` returns false. None is the
+ * user's own. They are in the arena, and one may come twice.
  */
 typedef bool mail_share_visit(void *arg, const struct access *access,
 			      struct slice name);
-void mail_find_shares(const struct access *access, struct arena *arena,
-		      mail_share_visit *visit, void *arg);
+void mail_find_shares(const struct node *node, const struct access *access,
+		      struct arena *arena, mail_share_visit *visit, void *arg);
 
 /* A folder for spam, by its special uses or its usual name. */
 bool mail_is_junk(struct slice name, uint8_t uses);

@@ -1,6 +1,6 @@
 /*
  * The tables of the mailboxes that were sorted last on this node, in memory:
- * IMAP's sort keys, and the emails of JMAP's queries.
+ * IMAP's sort keys, and the emails of JMAP's queries. Memos (memo.h) share it.
  *
  * A command takes its mailbox's table out, extends it, and puts it back, so no
  * table is ever shared between threads. All functions may be called from any
@@ -28,7 +28,9 @@
 struct sort_cache_name {
 	uint64_t mailbox;
 	uint32_t uidvalidity;
-	uint64_t reader; /* of a JMAP table, whose `uidvalidity` is 0; else 0 */
+	/* 0 for IMAP. Else `uidvalidity` is an enum memo_kind, or 0 for JMAP.
+	 */
+	uint64_t reader;
 };
 
 struct sort_cache_table {

@@ -56,8 +56,7 @@ static void add_account(struct jmap_link *link, struct store_txn *txn,
 static bool add_share(void *link, const struct access *access,
 		      struct slice name)
 {
-	if (!names_is_owner(name, access->user))
-		add_account(link, access->txn, name);
+	add_account(link, access->txn, name);
 	return true;
 }
 
@@ -69,7 +68,8 @@ static void add_shared(struct jmap_link *link, struct store_txn *txn)
 		user_names_default_domain(link->access.loop->node->settings)
 	};
 
-	mail_find_shares(&access, &link->accounts.arena, add_share, link);
+	mail_find_shares(link->access.loop->node, &access,
+			 &link->accounts.arena, add_share, link);
 }
 
 static void list_accounts(struct jmap_link *link, struct store_txn *txn)

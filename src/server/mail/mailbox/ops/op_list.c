@@ -273,7 +273,7 @@ static bool collect_share(void *arg, const struct access *access,
 {
 	struct list_op *op = arg;
 
-	if (!names_is_owner(name, access->user) && has_prefix(op, name))
+	if (has_prefix(op, name))
 		collect_name(op, access->txn, name);
 	return wants_more(op);
 }
@@ -284,7 +284,8 @@ static void collect_shared(struct list_op *op, struct store_txn *txn)
 	const struct access access = administration_access(op->op.access, txn);
 
 	if (op->scope.shared && wants_more(op))
-		mail_find_shares(&access, &op->list->arena, collect_share, op);
+		mail_find_shares(op->op.access->loop->node, &access,
+				 &op->list->arena, collect_share, op);
 }
 
 /* The same on backends. */

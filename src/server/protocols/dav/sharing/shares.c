@@ -67,7 +67,7 @@ void shares_list(struct dav_op *op, struct store_txn *txn, struct buf *names)
 	struct share_list list = { names_collection_of(op->found.name), names };
 	struct access access = dav_op_access(op, txn);
 
-	mail_find_shares(&access, op->arena, add_share, &list);
+	mail_find_shares(op->node, &access, op->arena, add_share, &list);
 }
 
 /* ---- writing ---- */
