@@ -127,6 +127,15 @@ bool access_sees(const struct access *access, struct slice name)
 			  domain_of_user(name));
 }
 
+struct slice access_confined_to(const struct access *access)
+{
+	struct slice domain = domain_of_user(access->user);
+
+	if (domain.len == 0)
+		domain = access->default_domain;
+	return domain_is_separate(access->txn, domain) ? domain : SLICE_NONE;
+}
+
 /* Is it an "anyone" whose mailbox is across a border from the user? */
 static bool stops_at_border(const struct access *access, struct slice mailbox,
 			    const struct acl_entry *entry)

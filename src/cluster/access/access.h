@@ -71,6 +71,9 @@ struct slice access_qualify(const struct access *access, struct slice acl,
 /* False: a border is between the user and this name of a user or group. */
 bool access_sees(const struct access *access, struct slice name);
 
+/* The user's domain if it is separate: then it sees no other. Else empty. */
+struct slice access_confined_to(const struct access *access);
+
 /*
  * Would an entry for `typed` begin a share across a border? The name need not
  * exist. If so, the other side is appended to `domain`.

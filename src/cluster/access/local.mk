@@ -12,6 +12,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/access/domain_roots.h \
 	src/cluster/access/domain_inboxes.c \
 	src/cluster/access/domain_inboxes.h \
+	src/cluster/access/domain_users.c \
+	src/cluster/access/domain_users.h \
 	src/cluster/access/domains.c src/cluster/access/domains.h \
 	src/cluster/access/group_sync.c src/cluster/access/group_sync.h \
 	src/cluster/access/kept_address.c \

@@ -316,6 +316,7 @@ void directory_user_put(struct store_txn *txn, struct buf *scratch,
 	row_want(txn, user->mailboxes <= DIRECTORY_TREE_MAX);
 	ROW_PUT(txn, scratch, DIRECTORY_TABLE_USER, store_key_slice(&key),
 		user_fields, *user);
+	xref_add_user(txn, slice_first(store_key_slice(&key), key.len - 1));
 }
 
 /* ---- intents ---- */

@@ -1,6 +1,7 @@
 /*
  * The index of xref.h. An entry has no value. Its key is a list and a number;
- * a list is a kind and the name of an INBOX, which may be empty.
+ * a list is a kind and the name of an INBOX, which may be empty. A user's key
+ * is a kind, the domain as it is spelled, and the name.
  *
  * The position of the build is a row in COUNTER. Once that exists, every write
  * updates the index, on either side of the position.
@@ -19,17 +20,20 @@
 
 /* The numbers of both enums are stored. */
 enum list_kind {
-	LIST_OTHER_WORK = 1,   /* intent ids */
-	LIST_NAMED_IN_ACL = 2, /* intent ids */
-	LIST_DELETED = 3,      /* of an owner: intent ids */
-	LIST_SUBSCRIBERS = 4,  /* of an owner: user ids */
+	LIST_OTHER_WORK = 1,     /* intent ids */
+	LIST_NAMED_IN_ACL = 2,   /* intent ids */
+	LIST_DELETED = 3,        /* of an owner: intent ids */
+	LIST_SUBSCRIBERS = 4,    /* of an owner: user ids */
+	LIST_USERS = XREF_USERS, /* of a domain: names */
 };
 
 enum build_phase {
 	BUILD_NOT_BEGUN = 0,
 	BUILD_INTENTS = 1,
 	BUILD_SUBSCRIPTIONS = 2,
-	BUILD_COMPLETE = 3,
+	BUILD_COMPLETE = 3, /* below FEATURE_USERS_BY_DOMAIN */
+	BUILD_USERS = 4,
+	BUILD_HAS_USERS = 5,
 };
 
 struct build {
@@ -37,7 +41,7 @@ struct build {
 	struct slice next; /* the key at which the phase continues */
 };
 
-/* What one intent or subscription has in the index. */
+/* What one row has in the index. */
 struct entries {
 	struct store_key keys[ROW_ENTRIES_MAX];
 	unsigned count;
@@ -46,7 +50,7 @@ struct entries {
 static void build_fields(struct codec *codec, struct build *build)
 {
 	build->phase =
-		codec_enum(codec, build->phase, BUILD_INTENTS, BUILD_COMPLETE);
+		codec_enum(codec, build->phase, BUILD_INTENTS, BUILD_HAS_USERS);
 	codec_bytes(codec, &build->next, STORE_KEY_MAX);
 }
 
@@ -66,7 +70,21 @@ static bool is_begun(struct store_txn *txn)
 
 bool xref_is_complete(struct store_txn *txn)
 {
-	return build_get(txn).phase == BUILD_COMPLETE;
+	return build_get(txn).phase >= BUILD_COMPLETE;
+}
+
+bool xref_has_users(struct store_txn *txn)
+{
+	return build_get(txn).phase == BUILD_HAS_USERS;
+}
+
+bool xref_awaits_users(struct store_txn *txn)
+{
+	struct directory_counters counters;
+
+	directory_counters_get(txn, &counters);
+	return level_has(counters.feature_level, FEATURE_USERS_BY_DOMAIN) &&
+	       !xref_has_users(txn);
 }
 
 /* ---- the entries of a row ---- */
@@ -88,6 +106,33 @@ static void add_entry(struct entries *entries, enum list_kind kind,
 
 	*key = list_key(kind, inbox);
 	store_key_u64(key, number);
+}
+
+static struct store_key user_entry(struct slice name)
+{
+	struct store_key key;
+	struct slice domain;
+	struct slice local;
+
+	names_split_user(name, &local, &domain);
+	key = list_key(LIST_USERS, domain);
+	store_key_str(&key, name);
+	return key;
+}
+
+/* Empty: it is no such entry. */
+static struct slice user_of_entry(struct slice key)
+{
+	struct slice domain;
+	struct slice name;
+	uint8_t kind;
+
+	return store_key_take_u8(&key, &kind) && kind == LIST_USERS &&
+			       store_key_take_str(&key, &domain) &&
+			       store_key_take_str(&key, &name) &&
+			       name.len <= NAMES_USER_MAX
+		       ? name
+		       : SLICE_NONE;
 }
 
 static bool has_owner(struct slice name)
@@ -131,6 +176,12 @@ static struct entries row_entries(struct store_txn *txn, unsigned table,
 	struct slice name = SLICE_NONE;
 	uint64_t id = 0;
 
+	if (table == DIRECTORY_TABLE_USER) {
+		if (row_want(txn, store_key_take_str(&key, &name) &&
+					  name.len <= NAMES_USER_MAX))
+			entries.keys[entries.count++] = user_entry(name);
+		return entries;
+	}
 	if (!row_want(txn, store_key_take_u64(&key, &id)))
 		return entries;
 	if (table == DIRECTORY_TABLE_INTENT)
@@ -259,7 +310,61 @@ bool intent_search_next(struct intent_search *search,
 			directory_intent_find(search->txn, id, intent_r));
 }
 
+static struct slice first_user(struct store_txn *txn, struct slice prefix,
+			       const struct store_key *from)
+{
+	struct slice name = SLICE_NONE;
+	struct directory_walk walk;
+
+	directory_walk_begin(&walk, txn, TABLE, prefix, store_key_slice(from));
+	if (directory_walk_step(&walk)) {
+		name = user_of_entry(walk.cursor.key);
+		row_want(txn, name.len > 0);
+	}
+	directory_walk_end(&walk);
+	return name;
+}
+
+struct slice xref_next_user(struct store_txn *txn, struct slice domain,
+			    struct slice after)
+{
+	struct store_key list = list_key(LIST_USERS, domain);
+	struct store_key from = list;
+
+	store_key_raw(&from, after);
+	store_key_u8(&from, 1);
+	return first_user(txn, store_key_slice(&list), &from);
+}
+
+struct slice xref_next_domain(struct store_txn *txn, struct slice domain)
+{
+	struct store_key from = list_key(LIST_USERS, domain);
+
+	from.octets[from.len - 1] = 1;
+	return first_user(txn, slice_first(store_key_slice(&from), 1), &from);
+}
+
 /* ---- writing ---- */
+
+/* Most puts only change a user's row. */
+void xref_add_user(struct store_txn *txn, struct slice name)
+{
+	struct store_key key = user_entry(name);
+	struct store_value value;
+
+	if (build_get(txn).phase >= BUILD_USERS &&
+	    !store_get(txn, TABLE, store_key_slice(&key), &value))
+		store_put(txn, TABLE, store_key_slice(&key), ROW_VERSION,
+			  SLICE_NONE);
+}
+
+void xref_drop_user(struct store_txn *txn, struct slice name)
+{
+	struct store_key key = user_entry(name);
+
+	if (build_get(txn).phase >= BUILD_USERS)
+		store_del(txn, TABLE, store_key_slice(&key));
+}
 
 static void index_row(struct store_txn *txn, unsigned table, struct slice key)
 {
@@ -361,13 +466,16 @@ static void build_some(struct directory_apply *a, unsigned table,
 
 void xref_build_step(struct directory_apply *a)
 {
+	bool with_users =
+		level_has(a->counters.feature_level, FEATURE_USERS_BY_DOMAIN);
 	struct build build;
 
 	if (!level_has(a->counters.feature_level, FEATURE_XREF) ||
 	    a->at->position != 0)
 		return;
 	build = build_get(a->txn);
-	if (build.phase == BUILD_COMPLETE || store_txn_error(a->txn))
+	if (build.phase >= (with_users ? BUILD_HAS_USERS : BUILD_COMPLETE) ||
+	    store_txn_error(a->txn))
 		return;
 	if (build.phase == BUILD_NOT_BEGUN)
 		build.phase = BUILD_INTENTS;
@@ -375,6 +483,10 @@ void xref_build_step(struct directory_apply *a)
 		build_some(a, DIRECTORY_TABLE_INTENT, &build);
 	if (build.phase == BUILD_SUBSCRIPTIONS)
 		build_some(a, DIRECTORY_TABLE_SUBSCRIPTION, &build);
+	if (build.phase == BUILD_COMPLETE && with_users)
+		build.phase = BUILD_USERS;
+	if (build.phase == BUILD_USERS)
+		build_some(a, DIRECTORY_TABLE_USER, &build);
 	ROW_PUT(a->txn, a->scratch, DIRECTORY_TABLE_COUNTER, BUILD_KEY,
 		build_fields, build);
 }
@@ -403,12 +515,18 @@ static uint64_t count_missing(struct store_txn *txn, unsigned table)
 
 static bool has_row(struct store_txn *txn, struct slice entry)
 {
+	struct slice name = user_of_entry(entry);
+	struct store_key key = user_entry(name);
+	struct directory_user user;
 	struct slice rest = entry;
 	struct entries entries;
 	struct slice inbox;
 	uint64_t number;
 	uint8_t kind;
 
+	if (name.len > 0)
+		return slice_eq(store_key_slice(&key), entry) &&
+		       directory_user_find(txn, name, &user);
 	if (!store_key_take_u8(&rest, &kind) ||
 	    !store_key_take_str(&rest, &inbox) ||
 	    !store_key_take_u64(&rest, &number))
@@ -431,12 +549,15 @@ void xref_verify(struct store_txn *txn, struct findings *findings)
 	if (xref_is_complete(txn))
 		missing = count_missing(txn, DIRECTORY_TABLE_INTENT) +
 			  count_missing(txn, DIRECTORY_TABLE_SUBSCRIPTION);
+	if (xref_has_users(txn))
+		missing += count_missing(txn, DIRECTORY_TABLE_USER);
 	directory_walk_begin(&walk, txn, TABLE, SLICE_NONE, SLICE_NONE);
 	while (directory_walk_step(&walk))
 		stray += !has_row(txn, walk.cursor.key);
 	directory_walk_end(&walk);
-	FINDINGS_WANT(findings, missing == 0 && stray == 0,
-		      "the index of intents and subscriptions has %" PRIu64
-		      " missing and %" PRIu64 " stray entries",
-		      missing, stray);
+	FINDINGS_WANT(
+		findings, missing == 0 && stray == 0,
+		"the index of intents, subscriptions and users has %" PRIu64
+		" missing and %" PRIu64 " stray entries",
+		missing, stray);
 }

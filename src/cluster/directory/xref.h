@@ -3,7 +3,8 @@
  * user reads only that user's. All writes to those two tables must update it.
  *
  * It is built from feature level 14 on, a step with each log entry. Until it is
- * complete, searches scan the tables themselves.
+ * complete, searches scan the tables themselves. From level 27 on, the users
+ * are added in the same way, by domain.
  */
 #ifndef CLUSTER_DIRECTORY_XREF_H
 #define CLUSTER_DIRECTORY_XREF_H
@@ -14,9 +15,16 @@
 
 #define XREF_STEP_ROWS 256
 
+/* A user's key begins with this byte, the domain, and a 0 byte. */
+#define XREF_USERS 5
+
 struct directory_apply;
 
-bool xref_is_complete(struct store_txn *txn);
+bool xref_is_complete(struct store_txn *txn); /* but for the users */
+bool xref_has_users(struct store_txn *txn);
+
+/* The level allows the index of users, and it is not complete. */
+bool xref_awaits_users(struct store_txn *txn);
 
 /* ---- reading ---- */
 
@@ -41,7 +49,20 @@ bool intent_search_next(struct intent_search *search,
 uint64_t xref_next_subscriber(struct store_txn *txn, struct slice owner,
 			      uint64_t after);
 
+/* These two need xref_has_users. */
+
+/* The first user of the next spelling of any domain after this; empty: none. */
+struct slice xref_next_domain(struct store_txn *txn, struct slice domain);
+
+/* The next name after `after` with exactly this domain; empty: none. */
+struct slice xref_next_user(struct store_txn *txn, struct slice domain,
+			    struct slice after);
+
 /* ---- writing ---- */
+
+/* When a row of USER is put, and when it is deleted. */
+void xref_add_user(struct store_txn *txn, struct slice name);
+void xref_drop_user(struct store_txn *txn, struct slice name);
 
 /* The caller updates the user's count. `name` must not point into a table. */
 void xref_subscribe(struct store_txn *txn, uint64_t user, struct slice name);

@@ -17,6 +17,7 @@
 #include "cluster/plan/order.h"
 #include "cluster/plan/plan.h"
 #include "cluster/plan/report.h"
+#include "cluster/directory/xref.h"
 #include "node/control/last_copy.h"
 #include "node/flow/job.h"
 #include "raft/replica/replica_member.h"
@@ -66,7 +67,7 @@ struct manager {
 	struct plan_cluster cluster;
 	struct plan plan;
 	unsigned next; /* step */
-	bool fills;    /* the index of application passwords is unfinished */
+	bool fills;    /* an index of passwords or of users is unfinished */
 
 	struct pending_order *pending;
 	size_t pending_count;
@@ -286,7 +287,7 @@ static struct flow_next record(struct flow *flow, const struct plan_step *step)
  * Ends the round. A full directory accepts FEATURE_RAISE, so it is here that
  * the fill waits for space.
  */
-static struct flow_next fill_password_index(struct flow *flow)
+static struct flow_next fill_indexes(struct flow *flow)
 {
 	const struct manager *manager = flow->owner;
 	const struct directory_feature_raise command = {
@@ -412,7 +413,8 @@ static enum err load_cluster(struct flow *flow, struct store_txn *txn)
 {
 	struct manager *manager = flow->owner;
 
-	manager->fills = password_index_is_filling(txn);
+	manager->fills =
+		password_index_is_filling(txn) || xref_awaits_users(txn);
 	return plan_load(&manager->cluster, txn, &manager->arena);
 }
 
@@ -456,7 +458,7 @@ static struct flow_next act(struct flow *flow)
 			return record(flow, step);
 		give_order(manager, step);
 	}
-	return fill_password_index(flow);
+	return fill_indexes(flow);
 }
 
 static struct flow_next recorded(struct flow *flow)

@@ -591,6 +591,7 @@ static void removal_write(struct directory_apply *a, const struct removal *r)
 	xref_unsubscribe_all(a->txn, r->user.id);
 	directory_owned_drop(a->txn, r->user.id);
 	directory_migrations_drop(a, r->user.name);
+	xref_drop_user(a->txn, r->user.name);
 	store_del(a->txn, DIRECTORY_TABLE_USER, store_key_slice(&key));
 	store_del(a->txn, DIRECTORY_TABLE_GRANT, store_key_slice(&key));
 	store_del(a->txn, DIRECTORY_TABLE_ACCOUNT, store_key_slice(&key));

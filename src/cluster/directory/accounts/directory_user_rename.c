@@ -490,6 +490,8 @@ static void write_user(struct directory_apply *a, const struct user_renaming *r)
 	struct directory_history history;
 
 	move_row(a, r, DIRECTORY_TABLE_USER);
+	xref_drop_user(a->txn, r->command.from);
+	xref_add_user(a->txn, r->command.to);
 	move_row(a, r, DIRECTORY_TABLE_ACCOUNT);
 	move_row(a, r, DIRECTORY_TABLE_GRANT);
 	undo_note_name(a, r->user.id, r->command.to);

@@ -9,6 +9,7 @@
 #include "cluster/directory/members/vacant_group.h"
 #include "cluster/directory/directory_apply.h"
 #include "cluster/directory/accounts/password_index.h"
+#include "cluster/directory/xref.h"
 
 /* ---- what others have ---- */
 
@@ -322,6 +323,9 @@ enum err directory_apply_feature_raise(struct directory_apply *a,
 		password_index_fill(a);
 		return ERR_NONE;
 	}
+	/* Any command is followed by a step of that build. */
+	if (command->level == before && xref_awaits_users(a->txn))
+		return ERR_NONE;
 	if (command->level <= before)
 		return ERR_STALE;
 	if (!all_can(a, command->level) && !MUTANT("raised_too_early"))

@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/text/letter_case.h"
+#include "cluster/access/domain_users.h"
 #include "cluster/directory/accounts/profile.h"
 #include "node/core/usage_read.h"
 #include "server/admin/accounts/admin_user_name.h"
@@ -125,7 +126,7 @@ static enum err read_users(struct flow *flow, struct store_txn *txn)
 				? SIZE_MAX
 				: admin_list_limit(call) - listing->listed;
 	struct slice name = admin_name(call);
-	struct directory_walk walk;
+	struct domain_users walk;
 	struct directory_user user;
 	size_t visited = 0;
 	bool is_full = false;
@@ -135,10 +136,11 @@ static enum err read_users(struct flow *flow, struct store_txn *txn)
 			add_row(listing, &user);
 		return ERR_NONE;
 	}
-	directory_user_walk(&walk, txn, buf_slice(&listing->after));
-	while (!is_full && directory_user_next_name(&walk, &name)) {
+	domain_users_begin(&walk, txn, admin_text_or_none(call, "domain"),
+			   buf_slice(&listing->after));
+	while (!is_full && domain_users_next(&walk, &name)) {
 		if (admin_list_selects(call, name) &&
-		    directory_user_at(&walk, &user) &&
+		    domain_users_at(&walk, name, &user) &&
 		    matches(txn, &user, search) &&
 		    listing->type.selects(call, txn, &user))
 			add_row(listing, &user);
@@ -148,7 +150,7 @@ static enum err read_users(struct flow *flow, struct store_txn *txn)
 	buf_clear(&listing->after);
 	if (is_full)
 		buf_add_slice(&listing->after, name);
-	directory_walk_end(&walk);
+	domain_users_end(&walk);
 	return ERR_NONE;
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/text/letter_case.h"
 #include "base/mem.h"
+#include "cluster/access/domain_users.h"
 #include "cluster/directory/accounts/profile.h"
 #include "cluster/directory/accounts/roster.h"
 #include "node/core/node.h"
@@ -25,10 +26,9 @@ struct search {
 	dav_op_done *done;
 	void *owner;
 	struct store_txn *txn;
-	struct buf text;   /* folded */
-	bool in_groups;    /* the users are done */
-	struct buf after;  /* the last user or group that was seen */
-	struct buf member; /* of that group */
+	struct buf text;  /* folded */
+	bool in_groups;   /* the users are done */
+	struct buf after; /* the last user or group that was seen */
 	bool is_complete;
 	bool has_caller;
 	struct ldap_addresses claimed; /* by the caller's entry */
@@ -44,11 +44,18 @@ static struct schedule_scope scope_of(const struct search *search)
 	};
 }
 
+static struct access access_of(const struct search *search)
+{
+	return (struct access){ search->txn, search->caller->user,
+				user_names_default_domain(
+					search->caller->node->settings) };
+}
+
 static bool is_visible(const struct search *search, struct slice name)
 {
-	struct schedule_scope scope = scope_of(search);
+	const struct access access = access_of(search);
 
-	return schedule_sees(&scope, name);
+	return access_sees(&access, name);
 }
 
 static bool is_member(const struct search *search, struct slice group)
@@ -181,46 +188,92 @@ static bool has_room(const struct search *search, unsigned rows)
 
 static bool step_users(struct search *search)
 {
-	struct directory_user user = { 0 };
-	struct directory_walk walk;
+	const struct access access = access_of(search);
+	struct slice name = SLICE_NONE;
+	struct directory_user user;
+	struct domain_users walk;
 	unsigned rows = 0;
 
-	directory_user_walk(&walk, search->txn, buf_slice(&search->after));
-	for (; has_room(search, rows) && directory_user_next(&walk, &user);
+	domain_users_begin_seen(&walk, &access, buf_slice(&search->after));
+	for (; has_room(search, rows) && domain_users_next(&walk, &name);
 	     rows++)
-		if (account_is_able(search->txn, &user, ACCOUNT_IS_SHOWN) &&
-		    is_visible(search, user.name) &&
+		if (is_visible(search, name) &&
+		    domain_users_at(&walk, name, &user) &&
+		    account_is_able(search->txn, &user, ACCOUNT_IS_SHOWN) &&
 		    user_matches(search, &user))
 			add_user(search, &user);
 	search->in_groups = rows < STEP_ROWS;
-	buf_set(&search->after, search->in_groups ? SLICE_NONE : user.name);
-	directory_walk_end(&walk);
+	buf_set(&search->after, search->in_groups ? SLICE_NONE : name);
+	domain_users_end(&walk);
 	return true;
+}
+
+/* The next group after `after`, past all of its members. Empty: none. */
+static struct slice next_group(struct store_txn *txn, struct slice after)
+{
+	struct roster_entry entry = { ROSTER_GROUP, after, SLICE_LIT("\xff"),
+				      0 };
+	struct directory_walk walk;
+	bool found;
+
+	roster_walk(&walk, txn, ROSTER_GROUP, after.len > 0 ? &entry : NULL);
+	found = roster_next(&walk, &entry);
+	directory_walk_end(&walk);
+	return found ? entry.name : SLICE_NONE;
+}
+
+/*
+ * Groups sort by their folded domain. After one that is not visible, a user who
+ * sees only one domain goes on there. False: that has been passed.
+ */
+static bool skip_to_own(struct search *search, struct slice name)
+{
+	const struct access access = access_of(search);
+	struct slice only = access_confined_to(&access);
+	struct slice domain;
+
+	if (only.len == 0)
+		return true;
+	names_split_user(name, &name, &domain);
+	buf_set(&search->after, SLICE_LIT("@"));
+	letter_case_fold(only, &search->after);
+	return search->after.len <= ROSTER_NAME_MAX &&
+	       slice_cmp(domain, slice_from(buf_slice(&search->after), 1)) < 0;
+}
+
+static void add_groups_across_borders(struct search *search)
+{
+	struct directory_walk walk;
+	struct roster_entry entry;
+
+	roster_walk_user(&walk, search->txn, ROSTER_GROUP,
+			 search->caller->user);
+	while (has_room(search, 0) && roster_next(&walk, &entry))
+		if (matches(search, entry.name) &&
+		    !is_visible(search, entry.name))
+			add(search, entry.name, true);
+	directory_walk_end(&walk);
 }
 
 static bool step_groups(struct search *search)
 {
-	struct roster_entry entry = {
-		.kind = ROSTER_GROUP,
-		.name = buf_slice(&search->after),
-		.user = buf_slice(&search->member),
-	};
-	struct directory_walk walk;
-	unsigned rows = 0;
+	bool has_more = true;
 
-	roster_walk(&walk, search->txn, ROSTER_GROUP,
-		    entry.name.len > 0 ? &entry : NULL);
-	for (; has_room(search, rows) && roster_next(&walk, &entry); rows++) {
-		buf_set(&search->member, entry.user);
-		if (slice_eq(entry.name, buf_slice(&search->after)))
-			continue;
-		buf_set(&search->after, entry.name);
-		if (matches(search, entry.name) &&
-		    group_is_visible(search, entry.name))
-			add(search, entry.name, true);
+	for (unsigned rows = 0; has_more && has_room(search, rows); rows++) {
+		struct slice name =
+			next_group(search->txn, buf_slice(&search->after));
+
+		buf_set(&search->after, name);
+		if (name.len == 0)
+			has_more = false;
+		else if (!is_visible(search, name))
+			has_more = skip_to_own(search, name);
+		else if (matches(search, name))
+			add(search, name, true);
 	}
-	directory_walk_end(&walk);
-	return rows == STEP_ROWS;
+	if (!has_more)
+		add_groups_across_borders(search);
+	return has_more && has_room(search, 0);
 }
 
 static enum err find_some(struct flow *flow, struct store_txn *txn)
@@ -355,7 +408,6 @@ static void finish(struct flow *flow)
 	address_owners_fini(&search->owners);
 	buf_fini(&search->text);
 	buf_fini(&search->after);
-	buf_fini(&search->member);
 	mem_free(search);
 }
 

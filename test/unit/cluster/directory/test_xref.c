@@ -7,6 +7,7 @@
 
 #include "base/feature/feature.h"
 #include "base/mem.h"
+#include "cluster/access/domain_users.h"
 #include "cluster/directory/members/directory_move.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/accounts/people.h"
@@ -139,6 +140,65 @@ Test(xref, a_rename_gains_no_rights_in_a_deleted_shared_folder)
 	cr_assert(first(named));
 	rename_user("cat", "eve");
 	cr_assert(!first(named));
+}
+
+/* What the walk gives, without the users of big.org. */
+static void expect_walk(struct domain_users *walk, bool uses_index,
+			const char *wanted)
+{
+	struct buf names = { 0 };
+	struct slice name;
+
+	cr_assert_eq(!walk->walks_all, uses_index);
+	while (domain_users_next(walk, &name))
+		if (uses_index || !slice_has_suffix(name, SLICE_LIT("big.org")))
+			buf_printf(&names, "%.*s ", SLICE_FMT(name));
+	domain_users_end(walk);
+	cr_assert_str_eq(buf_cstr(&names), wanted);
+	buf_fini(&names);
+}
+
+static void expect_domain(const char *domain, const char *after,
+			  bool uses_index, const char *wanted)
+{
+	struct domain_users walk;
+
+	domain_users_begin(&walk, machine_ask(&d.m), slice_str(domain),
+			   slice_str(after));
+	expect_walk(&walk, uses_index, wanted);
+}
+
+Test(xref, users_change_on_both_sides_of_the_build)
+{
+	const uint32_t level = feature_level(FEATURE_USERS_BY_DOMAIN);
+	char name[32];
+
+	build();
+	dir_raise_level(&d, level - 1);
+	for (unsigned i = 0; i < 8 * XREF_STEP_ROWS; i++) {
+		snprintf(name, sizeof(name), "m%u@big.org", i);
+		OK(dir_login(&d, name));
+	}
+	OK(dir_login(&d, "b@x.org"));
+	OK(dir_login(&d, "y@X.Org"));
+	OK(dir_login(&d, "z@y.org"));
+	cr_assert(!xref_awaits_users(machine_ask(&d.m)));
+	dir_raise_level(&d, level);
+	rename_user("z@y.org", "a@x.org");
+	rename_user("b@x.org", "z@x.org");
+	OK(dir_login(&d, "c@x.org.uk"));
+	expect_domain("x.org", "bob", false, "c@x.org.uk cat y@X.Org z@x.org ");
+	while (xref_awaits_users(machine_ask(&d.m)))
+		APPLY(FEATURE_RAISE, feature_raise, level);
+	cr_assert_eq(DIR_APPLY(&d, FEATURE_RAISE, feature_raise, level),
+		     ERR_STALE);
+	expect_domain("x.ORG", "", true, "a.n@x.org a@x.org y@X.Org z@x.org ");
+	expect_domain("x.org", "a@x.org", true, "y@X.Org z@x.org ");
+	expect_domain("y.org", "", true, "");
+	APPLY(USER_REMOVE, user_remove, .name = SLICE_LIT("a.n@x.org"),
+	      .keep_ms = KEEP_MS);
+	expect_domain("x.org", "", true, "a@x.org y@X.Org z@x.org ");
+	dir_expect_rows_verified(&d, DIRECTORY_TABLE_XREF, "\5x.org");
 }
 
 /* A command that reads this row fails its transaction. */

@@ -1,0 +1,68 @@
+#!/usr/bin/env python3
+"""What is listed for one domain is complete, and has nothing of another."""
+
+import dav_client
+import murder
+from dav_client import Client, element, prop
+from jmap_site import run_all, same
+
+test = murder.Tests()
+SETTINGS = 'default_domain = "home.test"; acl.share_across_domains = true;'
+OF_B = ["a.z@b.test", "a@b.test", "boss@b.test", "m@B.Test", "z@b.test"]
+OPEN = ["bare", "h@home.test", "o@open.test"]
+
+
+def principals(user):
+    found = Client(NODE, user).request(
+        "REPORT", "/dav/principals/", element(
+            "D:principal-property-search",
+            "<D:property-search>" + prop("D:displayname")
+            + "<D:match></D:match></D:property-search>"
+            + prop("D:displayname")),
+        Depth="0").responses()
+    return sorted(href.split("/")[-2] for href in found)
+
+
+def listed(*options):
+    users = NODE.ctl("user", "list", *options)["users"]
+    return [user["name"] for user in users]
+
+
+@test
+def a_list_of_users_has_every_spelling_in_order():
+    same(listed("--domain", "B.test"), OF_B)
+    same(listed("--domain", "b.tes"), [])
+    NODE.user("new@a.test")
+    NODE.ctl("user", "rename", "new@a.test", "new@b.test")
+    same(listed("--domain", "b.test"), sorted([*OF_B, "new@b.test"]))
+    same(listed("--domain", "a.test"), ["a@a.test"])
+    NODE.ctl("user", "remove", "new@b.test", "--yes")
+    same(listed("--domain", "b.test"), OF_B)
+
+
+@test
+def attendees_are_found_within_the_border():
+    same(principals("a@b.test"),
+         sorted([*OF_B, "one@b.test", "two@b.test", "joint@c.test"]))
+    same(principals("a@a.test"), ["a@a.test", "one@a.test"])
+    same(principals("bare"), sorted([*OPEN, "all", "one@open.test"]))
+    NODE.ctl("domain", "add", "home.test")
+    for user in "bare", "h@home.test":
+        same(principals(user), ["all", "bare", "h@home.test"])
+    same(principals("o@open.test"), ["o@open.test", "one@open.test"])
+
+
+with dav_client.listening(murder.Node(settings=SETTINGS)) as NODE:
+    for added in "a.test", "b.test", "c.test":
+        NODE.ctl("domain", "add", added)
+    for name in (*OF_B, *OPEN, "a@a.test", "a@c.test"):
+        NODE.user(name)
+    for group, *members in (("all", "bare"), ("one@a.test", "a@a.test"),
+                            ("one@b.test", *OF_B), ("two@b.test", "z@b.test"),
+                            ("joint@c.test", "a@b.test", "a@c.test"),
+                            ("one@c.test", "a@c.test"),
+                            ("one@open.test", "o@open.test")):
+        NODE.ctl("acl-group", "add", group, *members)
+    status = run_all(test)
+    NODE.verify()
+raise SystemExit(status)
