@@ -5,6 +5,7 @@
 
 #include "base/text/idn.h"
 #include "base/text/letter_case.h"
+#include "cluster/access/actor.h"
 #include "cluster/directory/migration/backends.h"
 #include "cluster/directory/directory_row.h"
 #include "cluster/directory/accounts/alias_link.h"
@@ -134,4 +135,27 @@ bool domain_is_administered_by(struct store_txn *txn, struct slice domain,
 		roster_sources(txn, ROSTER_DOMAIN, buf_slice(&name), user) != 0;
 	buf_fini(&name);
 	return administers;
+}
+
+bool domains_administered(struct store_txn *txn, const struct actor *actor,
+			  void (*visit)(void *arg, struct slice domain),
+			  void *arg)
+{
+	struct spelling_search search = { .table = DIRECTORY_TABLE_MAILBOX,
+					  .end = '!',
+					  .found = visit,
+					  .arg = arg };
+	bool is_all = !account_administers_cluster(txn, actor->name);
+	struct directory_walk walk;
+	struct roster_entry entry;
+
+	roster_walk_user(&walk, txn, ROSTER_DOMAIN, actor->name);
+	while (is_all && roster_next(&walk, &entry)) {
+		search.name = entry.name;
+		is_all = spelling_search(txn, &search) < SPELLING_SEEKS_MAX;
+		if (letter_case_eq(entry.name, actor->site.default_domain))
+			visit(arg, SLICE_NONE);
+	}
+	directory_walk_end(&walk);
+	return is_all;
 }

@@ -8,6 +8,8 @@
 
 #include "cluster/directory/accounts/roster.h"
 
+struct actor;
+
 /* Was it added? "anyone" in an ACL then stops at its border. */
 bool domain_is_separate(struct store_txn *txn, struct slice domain);
 
@@ -32,5 +34,14 @@ struct slice domain_other_name(struct store_txn *txn, struct slice domain);
  */
 bool domain_is_administered_by(struct store_txn *txn, struct slice domain,
 			       struct slice default_domain, struct slice user);
+
+/*
+ * Visits each spelling in the names of mailboxes of the domains that the user
+ * administers; an empty one for the default domain. False: the user's powers
+ * may reach others too.
+ */
+must_use bool
+domains_administered(struct store_txn *txn, const struct actor *actor,
+		     void (*visit)(void *arg, struct slice domain), void *arg);
 
 #endif

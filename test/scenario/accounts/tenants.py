@@ -1,9 +1,12 @@
 #!/usr/bin/env python3
 """What is listed for one domain is complete, and has nothing of another."""
 
+import functools
+
 import dav_client
 import murder
 from dav_client import Client, element, prop
+from imap_client import Imap
 from jmap_site import run_all, same
 
 test = murder.Tests()
@@ -21,6 +24,11 @@ def principals(user):
             + prop("D:displayname")),
         Depth="0").responses()
     return sorted(href.split("/")[-2] for href in found)
+
+
+@functools.cache
+def add_default_domain():
+    NODE.ctl("domain", "add", "home.test")
 
 
 def listed(*options):
@@ -46,10 +54,39 @@ def attendees_are_found_within_the_border():
          sorted([*OF_B, "one@b.test", "two@b.test", "joint@c.test"]))
     same(principals("a@a.test"), ["a@a.test", "one@a.test"])
     same(principals("bare"), sorted([*OPEN, "all", "one@open.test"]))
-    NODE.ctl("domain", "add", "home.test")
+    add_default_domain()
     for user in "bare", "h@home.test":
         same(principals(user), ["all", "bare", "h@home.test"])
     same(principals("o@open.test"), ["o@open.test", "one@open.test"])
+
+
+@test
+def an_administrator_lists_its_domains_its_own_folders_and_shares():
+    def names():
+        with Imap(NODE.imap_port, "boss@b.test") as imap:
+            return {line.split()[-1].strip('"').removeprefix("user/")
+                    for line in imap.text('LIST "" user/*').splitlines()
+                    if line.startswith("* LIST")}
+
+    def inboxes():
+        return {name for name in names() if "/" not in name}
+
+    NODE.ctl("domain", "grant", "b.test", "boss@b.test")
+    same(inboxes(), {"a", "a.z", "boss", "m@B.Test", "z"})
+    before = names()
+    with Imap(NODE.imap_port, "a@c.test") as imap:
+        imap.ok("CREATE Plan")
+        imap.ok("SETACL Plan boss@b.test lr")
+    same(names() - before, {"a/Plan@c.test"})
+    before = inboxes()
+    add_default_domain()
+    NODE.ctl("domain", "grant", "home.test", "boss@b.test")
+    same({name.split("@")[0] for name in inboxes() - before}, {"bare", "h"})
+    NODE.ctl("domain", "revoke", "b.test", "boss@b.test")
+    same({name.split("@")[0] for name in inboxes()}, {"bare", "boss", "h"})
+    with Imap(NODE.imap_port, "boss@b.test") as imap:
+        imap.ok("CREATE Own")
+    assert "boss/Own" in names()
 
 
 with dav_client.listening(murder.Node(settings=SETTINGS)) as NODE:

@@ -21,6 +21,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "cluster/access/access.h"
+#include "cluster/access/domains.h"
 #include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "io/pool.h"
@@ -254,18 +255,85 @@ static bool is_below_listed(struct list_op *op, struct store_txn *txn,
 	       directory_mailbox_find(txn, ancestor, &parent);
 }
 
-/* An administrator's prefix may match in any domain, so all names are read. */
-static void collect_all(struct list_op *op, struct store_txn *txn)
+struct administered {
+	struct list_op *op;
+	struct store_txn *txn;
+};
+
+static void offer(const struct administered *all,
+		  const struct directory_mailbox *mailbox)
+{
+	if (has_prefix(all->op, mailbox->name) &&
+	    !is_below_listed(all->op, all->txn, mailbox->name))
+		add_mailbox(all->op, all->txn, mailbox);
+}
+
+static bool offer_share(void *all, const struct access *access,
+			struct slice name)
+{
+	struct directory_mailbox mailbox;
+
+	if (directory_mailbox_find(access->txn, name, &mailbox))
+		offer(all, &mailbox);
+	return wants_more(((struct administered *)all)->op);
+}
+
+static void offer_range(const struct administered *all, struct slice prefix,
+			bool skips_domains)
 {
 	struct directory_mailbox mailbox;
 	struct directory_walk walk;
+	struct buf end = { 0 };
 
-	directory_mailbox_walk(&walk, txn, SLICE_NONE, SLICE_NONE);
-	while (wants_more(op) && directory_mailbox_next(&walk, &mailbox))
-		if (has_prefix(op, mailbox.name) &&
-		    !is_below_listed(op, txn, mailbox.name))
-			add_mailbox(op, txn, &mailbox);
+	directory_mailbox_walk(&walk, all->txn, prefix, SLICE_NONE);
+	while (wants_more(all->op) && directory_mailbox_next(&walk, &mailbox)) {
+		if (!skips_domains || names_domain(mailbox.name).len == 0) {
+			offer(all, &mailbox);
+			continue;
+		}
+		buf_set(&end, names_domain(mailbox.name));
+		buf_add_str(&end, "!\xff");
+		directory_walk_end(&walk);
+		directory_mailbox_walk(&walk, all->txn, prefix,
+				       buf_slice(&end));
+	}
 	directory_walk_end(&walk);
+	buf_fini(&end);
+}
+
+static void offer_domain(void *all, struct slice domain)
+{
+	struct buf prefix = { 0 };
+
+	buf_add_slice(&prefix, domain);
+	if (domain.len > 0)
+		buf_add_octet(&prefix, '!');
+	offer_range(all, buf_slice(&prefix), domain.len == 0);
+	buf_fini(&prefix);
+}
+
+/*
+ * An administrator's prefix may match in any domain. Beyond its domains, one of
+ * a domain sees what any user does. Foreign mailboxes have no index for that.
+ */
+static void collect_all(struct list_op *op, struct store_txn *txn)
+{
+	const struct access access = administration_access(op->op.access, txn);
+	struct administered all = { op, txn };
+	struct buf own = { 0 };
+
+	if (foreign_is_in_use(txn) ||
+	    !domains_administered(txn, &op->op.access->user.actor, offer_domain,
+				  &all)) {
+		offer_range(&all, SLICE_NONE, false);
+		return;
+	}
+	names_add_inbox(access.user, &own);
+	buf_add_octet(&own, '.');
+	offer_range(&all, buf_slice(&own), false);
+	buf_fini(&own);
+	mail_find_shares(op->op.access->loop->node, &access, &op->list->arena,
+			 offer_share, &all);
 }
 
 static bool collect_share(void *arg, const struct access *access,
