@@ -123,6 +123,31 @@ def list_and_home_sets_follow_shares():
     same(after(ctl, "user", "rename", "dan", "don"), (["don/Plans"], 1))
 
 
+@test
+def noop_reports_all_that_notify_wants():
+    other = large_account("fay")
+    imap = Imap(FRONTEND.imap_port, "fay")
+    imap.ok("NOTIFY SET (personal (MessageNew MessageExpunge MailboxName "
+            "SubscriptionChange))")
+
+    def reported(change, *arguments):
+        imap.ok("NOOP")
+        for _ in range(3):
+            assert "* " not in imap.text("NOOP")
+        change(*arguments)
+        return imap.text("NOOP")
+
+    for count in 1, 2:
+        assert f"MESSAGES {count}" in reported(other.append, "F7", letter("1"))
+    other.ok("SELECT F7")
+    assert "MESSAGES 1" in reported(other.ok, "MOVE 1 INBOX")
+    assert "OLDNAME" in reported(other.ok, "RENAME F8 Other")
+    assert "Subscribed" in reported(other.ok, "SUBSCRIBE F9")
+    assert "NonExistent" in reported(other.ok, "DELETE F10")
+    assert "New" in reported(other.ok, "CREATE New")
+    assert "MESSAGES 1" in reported(other.append, "New", letter("2"))
+
+
 with Site(1, "mail_groups = 2;") as SITE:
     FRONTEND = SITE.add_frontend()
     status = run_all(test)

@@ -138,10 +138,11 @@ struct mail_handle {
 	bool has_deleted; /* it has stored \Deleted since its last EXPUNGE */
 	bool is_cold;     /* its last READ on a worker waited for the disk */
 
-	struct save *save;       /* uploads for the next APPEND */
-	uint64_t save_began;     /* a mark of loop->directory_reads */
-	uint64_t save_arrivals;  /* indexes.arrivals at that time */
-	struct list_names *list; /* of a LIST that has more slices */
+	struct save *save;        /* uploads for the next APPEND */
+	uint64_t save_began;      /* a mark of loop->directory_reads */
+	uint64_t save_arrivals;   /* indexes.arrivals at that time */
+	struct list_names *list;  /* of a LIST that has more slices */
+	struct list_basis *basis; /* op_list.h; may be NULL */
 
 	struct index_reuse indexes;
 

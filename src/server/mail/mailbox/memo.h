@@ -13,6 +13,7 @@ enum memo_kind {
 	MEMO_SHARES = 1,
 	MEMO_EMAIL_FOLDERS,
 	MEMO_EMAIL_PLAN,
+	MEMO_COUNTS,
 };
 
 struct memo {

@@ -569,6 +569,27 @@ static enum err collect_names(struct flow *flow, struct store_txn *txn)
 	return err;
 }
 
+/* The index of foreign shares is not in the tables. */
+static enum err collect_if_changed(struct flow *flow, struct store_txn *txn)
+{
+	struct list_op *op = flow->owner;
+	struct list_basis *basis = op->op.handle->basis;
+	const struct settings *settings = flow->node->settings;
+	enum err err;
+
+	if (!basis)
+		return collect_names(flow, txn);
+	basis->is_same =
+		basis->settings == settings && read_set_holds(&basis->set, txn);
+	if (basis->is_same)
+		return ERR_NONE;
+	read_set_begin(&basis->set, txn, 0);
+	err = collect_names(flow, txn);
+	basis->settings = op->again || foreign_is_in_use(txn) ? NULL : settings;
+	read_set_end(&basis->set, txn);
+	return err;
+}
+
 static enum err collect_work(struct flow *flow)
 {
 	struct list_op *op = flow->owner;
@@ -580,7 +601,7 @@ static enum err collect_work(struct flow *flow)
 	if (MUTANT("M33")) /* also the names of another snapshot */
 		err = imap_op_read_names(flow, collect_own);
 	if (!err)
-		err = imap_op_read_names(flow, collect_names);
+		err = imap_op_read_names(flow, collect_if_changed);
 	if (list->count)
 		qsort(list->names, list->count, sizeof(*list->names), by_name);
 	merge(list);

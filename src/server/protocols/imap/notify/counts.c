@@ -5,12 +5,14 @@
 
 #include "cluster/mailgroup/mailgroup.h"
 #include "cluster/mailgroup/move/mailgroup_move.h"
+#include "server/mail/mailbox/memo.h"
 
 #define RECORD_SIZE 21
 
-static enum err run_counts(struct query_run *run)
+static enum err read_counts(struct memo *memo, struct store_txn *txn,
+			    struct buf *out)
 {
-	struct unpack in = unpack_of(run->request);
+	struct unpack in = unpack_of(memo->input);
 	uint64_t user = unpack_u64(&in);
 
 	if (!unpack_ok(&in) || in.rest.len % 8 != 0 ||
@@ -20,16 +22,31 @@ static enum err run_counts(struct query_run *run)
 		uint64_t mailbox = unpack_u64(&in);
 		struct mailgroup_status status;
 
-		mailgroup_status_get(run->txn, mailbox, user, &status);
-		pack_u8(run->answer,
-			!status.sealed &&
-				!mailgroup_is_absent(run->txn, mailbox));
-		pack_u32(run->answer, status.uidnext);
-		pack_u32(run->answer, status.exists);
-		pack_u32(run->answer, status.unseen);
-		pack_u64(run->answer, status.highestmodseq);
+		mailgroup_status_get(txn, mailbox, user, &status);
+		pack_u8(out,
+			!status.sealed && !mailgroup_is_absent(txn, mailbox));
+		pack_u32(out, status.uidnext);
+		pack_u32(out, status.exists);
+		pack_u32(out, status.unseen);
+		pack_u64(out, status.highestmodseq);
 	}
 	return ERR_NONE;
+}
+
+/* A request for a few mailboxes must not displace the one for all. */
+static enum err run_counts(struct query_run *run)
+{
+	struct unpack in = unpack_of(run->request);
+	struct memo memo = { .node = run->node,
+			     .group = run->group,
+			     .kind = MEMO_COUNTS,
+			     .user = unpack_u64(&in),
+			     .subject = (uint64_t)run->group << 32 |
+					run->request.len,
+			     .read = read_counts,
+			     .input = run->request };
+
+	return memo_read(&memo, run->txn, run->answer);
 }
 
 const struct query_handler notify_counts_query = {

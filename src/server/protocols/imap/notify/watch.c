@@ -22,6 +22,8 @@
 #define QUERY_GAP_MS 20
 #define RETRY_MS 1000
 
+#define BASIS_NAMES_MIN 100 /* fewer are listed again without a check */
+
 static uint64_t now_ms(const struct notify_watch *watch)
 {
 	return dialog_now_ms(&watch->owner->dialog);
@@ -66,7 +68,12 @@ static void take_counts(struct watch_group *group)
 	struct notify_watch *watch = group->watch;
 	struct unpack ids = unpack_of(buf_slice(&group->query.request));
 	struct unpack answer = unpack_of(buf_slice(&group->query.answer));
+	const struct slice both[] = { ids.rest, answer.rest };
+	uint64_t digest = xxh3_pieces(both, ARRAY_LEN(both));
 
+	if (!group->query.err && digest == group->taken)
+		return;
+	group->taken = digest;
 	for (unpack_u64(&ids); ids.rest.len > 0;) {
 		struct notify_mailbox *mailbox =
 			notify_find_id(watch->tracker.now, unpack_u64(&ids));
@@ -83,6 +90,7 @@ static void take_counts(struct watch_group *group)
 		}
 		mailbox->stale = true;
 		group->stale = true;
+		group->taken = 0;
 		group->not_before_ms = now_ms(watch) + RETRY_MS;
 		watch->names_stale |= !group->query.err;
 	}
@@ -178,10 +186,13 @@ static void install(struct notify_watch *watch, struct notify_listing *listing)
 	size_t old_count = watch->slot_count;
 
 	notify_install(&watch->tracker, listing);
+	if (listing->count >= BASIS_NAMES_MIN)
+		watch->handle.basis = &watch->basis;
 	for (struct watch_group *group = watch->groups; group;
 	     group = group->next) {
 		group->in_use = false;
 		group->stale = false;
+		group->taken = 0;
 	}
 	watch->slots = mem_zalloc(listing->watched + 1, sizeof(*old));
 	watch->slot_count = 0;
@@ -268,6 +279,7 @@ static void start_listing(struct notify_watch *watch)
 {
 	watch->names_stale = false;
 	watch->list_began = ++watch->clock;
+	watch->basis.is_same = false;
 	watch->listing = mem_zalloc(1, sizeof(*watch->listing));
 	ask_names(watch);
 }
@@ -280,7 +292,11 @@ static void end_listing(struct notify_watch *watch, enum err err)
 	mail_handle_reset(&watch->handle);
 	arena_fini(&watch->ask_arena);
 	buf_fini(&watch->after);
-	if (err || watch->stopped || watch->tracker.overflow)
+	if (err || watch->tracker.overflow)
+		read_set_fini(&watch->basis.set);
+	watch->basis_bytes = read_set_bytes(&watch->basis.set);
+	if (err || watch->stopped || watch->tracker.overflow ||
+	    watch->basis.is_same)
 		notify_listing_free(&watch->listing);
 	else
 		install(watch, watch->listing);
@@ -338,6 +354,7 @@ static void free_if_idle(struct notify_watch *watch)
 		mem_free(group);
 	}
 	notify_tracker_fini(&watch->tracker);
+	read_set_fini(&watch->basis.set);
 	mail_handle_close(&watch->handle);
 	mail_access_logout(&watch->lister);
 	mem_free(watch);
@@ -475,6 +492,7 @@ size_t notify_watch_memory(const struct imap_link *link)
 	if (!watch)
 		return 0;
 	return sizeof(*watch) + notify_tracker_memory(&watch->tracker) +
+	       watch->basis_bytes +
 	       watch->slot_count *
 		       (sizeof(*watch->slots) + sizeof(struct watched_mailbox));
 }

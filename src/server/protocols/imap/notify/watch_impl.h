@@ -6,6 +6,7 @@
 
 #include "imap/notify/tracker.h"
 #include "server/protocols/imap/imap_link.h"
+#include "server/mail/mailbox/ops/op_list.h"
 #include "server/mail/query/query.h"
 
 /* The watched mailboxes of one mail group. One query at a time reads them. */
@@ -19,6 +20,7 @@ struct watch_group {
 	uint64_t began; /* watch->clock, when the query started */
 	uint64_t ended; /* `began` of the last one that has ended */
 	uint64_t not_before_ms;
+	uint64_t taken; /* a digest of the last query, if the tracker has it */
 	struct query query;
 };
 
@@ -45,6 +47,8 @@ struct notify_watch {
 	struct mail_access lister;
 	struct mail_handle handle;
 	struct imap_ask_list ask;
+	struct list_basis basis; /* of tracker.now, if that is large */
+	size_t basis_bytes;      /* a worker has `basis` during a listing */
 	struct arena ask_arena;
 	struct buf after;
 	struct notify_listing *listing; /* NULL: none is under way */
