@@ -41,6 +41,7 @@ src_vobject_libvobject_a_SOURCES = \
 	src/vobject/join.c \
 	src/vobject/lenient.c \
 	src/vobject/lenient.h \
+	src/vobject/keys.c src/vobject/keys.h \
 	src/vobject/match.c \
 	src/vobject/personal.c \
 	src/vobject/personal.h \

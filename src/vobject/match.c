@@ -36,15 +36,14 @@ static bool spend(struct match *m, size_t bytes)
 			   1 + (int64_t)bytes / BYTES_PER_STEP);
 }
 
-static struct slice fold(const struct match *m,
-			 enum vobject_collation collation, struct slice text,
-			 struct buf *out)
+struct slice vquery_fold(enum vobject_collation collation, bool is_card,
+			 struct slice text, struct buf *out)
 {
 	if (collation == VOBJECT_COLLATE_OCTET || text.len == 0)
 		return text;
 	buf_clear(out);
 	if (collation == VOBJECT_COLLATE_UNICODE ||
-	    (collation == VOBJECT_COLLATE_DEFAULT && m->card)) {
+	    (collation == VOBJECT_COLLATE_DEFAULT && is_card)) {
 		unicode_casemap(text, out);
 		return buf_slice(out);
 	}
@@ -64,8 +63,9 @@ static bool text_matches(struct match *m, const struct vobject_text_match *test,
 
 	if (!spend(m, value.len + test->text.len))
 		return false;
-	value = fold(m, test->collation, value, &m->query->folded);
-	needle = fold(m, test->collation, test->text, &m->query->needle);
+	value = vquery_fold(test->collation, m->card, value, &m->query->folded);
+	needle = vquery_fold(test->collation, m->card, test->text,
+			     &m->query->needle);
 	switch (test->type) {
 	case VOBJECT_EQUALS:
 		return slice_eq(value, needle);

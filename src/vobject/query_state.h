@@ -24,6 +24,10 @@ must_use enum err vquery_open(struct vobject_query *query, struct slice text,
 must_use enum err vquery_close(struct vobject_query *query, struct vcal *cal,
 			       enum err err);
 
+/* The text as the collation compares it: itself, or in `out`. */
+struct slice vquery_fold(enum vobject_collation collation, bool is_card,
+			 struct slice text, struct buf *out);
+
 /* "TEL" also names "item1.TEL" (RFC 6352 10.5.1). */
 bool vquery_names(struct slice name, const struct vprop *prop);
 

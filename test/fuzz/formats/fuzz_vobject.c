@@ -6,10 +6,36 @@
 #include "base/panic.h"
 #include "vobject/accept.h"
 #include "vobject/card_version.h"
+#include "vobject/keys.h"
 #include "vobject/personal.h"
-#include "vobject/query.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+/* What matches a filter has its word among its keys. */
+static void check_keys(struct vobject_query *query, struct slice text,
+		       enum vobject_kind kind, enum vobject_collation collation)
+{
+	struct vobject_text_match test = { .text = SLICE_LIT("e"),
+					   .collation = collation };
+	bool is_card = kind == VOBJECT_CARD;
+	struct vobject_filter prop = {
+		.name = slice_str(is_card ? "FN" : "SUMMARY"), .texts = &test
+	};
+	struct vobject_filter comp = {
+		.name = slice_str(vobject_kind_name(kind)), .props = &prop
+	};
+	struct vobject_filter root = { .comps = &comp };
+	struct buf keys = { 0 };
+	struct buf words = { 0 };
+	bool match;
+
+	vobject_filter_words(is_card ? &comp : &root, is_card, false, &words);
+	MUST(words.len == 2 && !vobject_keys(query, text, &keys, &keys));
+	MUST(!vobject_match(query, is_card ? &comp : &root, text, &match));
+	MUST(!match || slice_has(buf_slice(&keys), words.data[1]));
+	buf_fini(&keys);
+	buf_fini(&words);
+}
 
 static void check_reports(struct vobject_query *query, struct slice text,
 			  const struct vobject_summary *summary,
@@ -38,6 +64,8 @@ static void check_reports(struct vobject_query *query, struct slice text,
 	    vobject_render(query, &select, text, &out) == ERR_NONE)
 		MUST(vobject_span_decide(summary->span, range) !=
 		     (match ? VOBJECT_NO : VOBJECT_YES));
+	check_keys(query, text, summary->kind,
+		   (enum vobject_collation)(text.len % 4));
 	comp.comps = &alarm;
 	root.props = &prop;
 	root.any_of = true;

@@ -10,7 +10,8 @@
 struct node;
 
 enum memo_kind {
-	MEMO_SHARES = 1,
+	MEMO_DAV_KEYS = 1, /* key_table.c, which needs no read set */
+	MEMO_SHARES,
 	MEMO_EMAIL_FOLDERS,
 	MEMO_EMAIL_PLAN,
 	MEMO_COUNTS,

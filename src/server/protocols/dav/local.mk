@@ -16,6 +16,8 @@ src_server_libserver_a_SOURCES += \
 	src/server/protocols/dav/op_collection.c \
 	src/server/protocols/dav/op_find.c \
 	src/server/protocols/dav/op_home.c \
+	src/server/protocols/dav/key_table.c \
+	src/server/protocols/dav/key_table.h \
 	src/server/protocols/dav/op_read.c \
 	src/server/protocols/dav/op_shared.c \
 	src/server/protocols/dav/op_tags.c \

@@ -199,6 +199,21 @@ static struct flow_next validate(struct flow *flow)
 	return flow_go(flow, QUERY);
 }
 
+/* A view keeps the UID, but may have other names than the stored event. */
+static void add_words(struct read_op *read)
+{
+	const struct dav_op *op = &read->op;
+	struct store_request *request = &read->request;
+
+	request->only_uids = op->found.view.applies;
+	request->incarnation = op->found.incarnation;
+	buf_clear(&read->scratch);
+	vobject_filter_words(read->call.request.filter,
+			     op->ask->place.kind == DAV_ADDRESSBOOK,
+			     request->only_uids, &read->scratch);
+	request->words = buf_slice(&read->scratch);
+}
+
 static struct flow_next query(struct flow *flow)
 {
 	struct read_op *read = flow->owner;
@@ -210,6 +225,9 @@ static struct flow_next query(struct flow *flow)
 		read->request.viewer = op->found.view.user;
 		read->request.with_data = true;
 	}
+	if (op->ask->kind == DAV_ASK_LIST && read->call.request.filter &&
+	    node_has(op->node, FEATURE_DAV_WORDS))
+		add_words(read);
 	return dav_op_query(op, op->found.group, &read->request, DECODE);
 }
 

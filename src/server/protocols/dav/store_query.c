@@ -8,13 +8,14 @@
 #include "cluster/mailgroup/move/mailgroup_move.h"
 #include "cluster/mailgroup/resource/resource_personal.h"
 #include "dav/port.h"
+#include "server/protocols/dav/key_table.h"
 #include "vobject/personal.h"
 
 /* Names that one page of a LIST looks at: a few milliseconds. */
 #define LIST_VISITS_MAX 5000
 
-/* A time range with more resources than this is read in the order of names. */
-#define SPAN_MATCHES_MAX 2000
+/* With more resources than this from an index, all are read by name. */
+#define INDEX_MATCHES_MAX 2000
 
 #define ITEM_MAX (RESOURCE_RECORD_MAX + 192) /* bytes without the data */
 #define ANSWER_MAX                                                  \
@@ -50,9 +51,16 @@ static void request_fields(struct codec *codec, struct store_request *request)
 	codec_bool(codec, &scope->complete);
 	codec_bool(codec, &request->with_data);
 	codec_var32(codec, &request->max);
-	if (codec_decodes(codec) ? codec->in.rest.len > 0
-				 : request->viewer != 0)
+	if (codec_decodes(codec)
+		    ? codec->in.rest.len > 0
+		    : request->viewer != 0 || request->words.len > 0)
 		codec_var64(codec, &request->viewer);
+	if (codec_decodes(codec) ? codec->in.rest.len > 0
+				 : request->words.len > 0) {
+		codec_bytes(codec, &request->words, VOBJECT_WORDS_MAX);
+		codec_bool(codec, &request->only_uids);
+		codec_u64(codec, &request->incarnation);
+	}
 	if (request->max > DAV_PAGE_COUNT)
 		codec_fail(codec, ERR_LIMIT);
 }
@@ -260,7 +268,7 @@ static bool collect_one(void *arg, const struct resource *resource)
 	struct buf *found = arg;
 
 	buf_add(found, resource, sizeof(*resource));
-	return found->len <= SPAN_MATCHES_MAX * sizeof(*resource);
+	return found->len <= INDEX_MATCHES_MAX * sizeof(*resource);
 }
 
 static int by_name(const void *a, const void *b)
@@ -273,9 +281,10 @@ static int by_name(const void *a, const void *b)
 
 /*
  * Pages follow the order of names, the only one in which a resource keeps its
- * place when it is replaced. False: the range has too many to sort.
+ * place when it is replaced. False: no index serves, or it has too many to
+ * sort.
  */
-static bool list_by_span(struct reading *r)
+static bool list_by_index(struct reading *r)
 {
 	struct vobject_range range =
 		vobject_range_widen(r->request.scope.range, VOBJECT_SPAN_SLACK);
@@ -283,11 +292,15 @@ static bool list_by_span(struct reading *r)
 	struct resource *all;
 	size_t count;
 
-	resource_walk_span(r->run->txn, r->request.changes.mailbox, range.start,
-			   range.end, collect_one, &found);
+	if (r->request.scope.has_range)
+		resource_walk_span(r->run->txn, r->request.changes.mailbox,
+				   range.start, range.end, collect_one, &found);
+	else if (r->request.words.len == 0 ||
+		 !key_table_walk(r->run, &r->request, collect_one, &found))
+		return false;
 	all = (void *)found.data;
 	count = found.len / sizeof(*all);
-	if (count > 0 && count <= SPAN_MATCHES_MAX) {
+	if (count > 0 && count <= INDEX_MATCHES_MAX) {
 		qsort(all, count, sizeof(*all), by_name);
 		for (size_t i = 0; i < count; i++)
 			if (slice_cmp(all[i].record.name, r->request.after) >
@@ -296,12 +309,12 @@ static bool list_by_span(struct reading *r)
 				break;
 	}
 	buf_fini(&found);
-	return count <= SPAN_MATCHES_MAX;
+	return count <= INDEX_MATCHES_MAX;
 }
 
 static void read_list(struct reading *r)
 {
-	if (!r->request.scope.has_range || !list_by_span(r))
+	if (!list_by_index(r))
 		resource_walk(r->run->txn, r->request.changes.mailbox,
 			      r->request.after, list_one, r);
 }

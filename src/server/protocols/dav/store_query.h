@@ -7,7 +7,7 @@
 
 #include "cluster/mailgroup/resource/resource.h"
 #include "server/mail/query/query.h"
-#include "vobject/query.h"
+#include "vobject/keys.h"
 
 /*
  * ERR_MOVED: the collection is in another group; ERR_GONE: it was deleted;
@@ -39,6 +39,11 @@ struct store_request {
 	bool with_data;
 	uint32_t max;    /* items */
 	uint64_t viewer; /* whose personal rows count; 0: none */
+
+	/* LIST, from FEATURE_DAV_WORDS: it may leave out those without one. */
+	struct slice words; /* of vobject_filter_words; may be empty */
+	bool only_uids;
+	uint64_t incarnation; /* of the collection, as in its sync tokens */
 };
 
 /* The answer to MODSEQS and USAGE is one pack_var for each number. */

@@ -345,6 +345,7 @@ static bool is_complete(const struct calendar_request *request,
 	case CALENDAR_READ:
 	case CALENDAR_BUSY_TIME:
 	case CALENDAR_FITS:
+	case CALENDAR_KEYS:
 		break;
 	}
 	return true;

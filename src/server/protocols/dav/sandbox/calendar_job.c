@@ -9,6 +9,7 @@
 #include "mail/structure.h"
 #include "server/protocols/dav/sandbox/calendar_fields.h"
 #include "vobject/accept.h"
+#include "vobject/keys.h"
 #include "vobject/booking.h"
 #include "vobject/file.h"
 #include "vobject/imip.h"
@@ -184,6 +185,16 @@ static void read_object(struct work *w, struct calendar_result *r)
 	else if (w->join)
 		r->err = vobject_join_stream(w->join, r->text, &out);
 	r->other = arena_take(&w->arena, &out);
+}
+
+static void read_keys(struct work *w, struct calendar_result *r)
+{
+	struct buf uids = { 0 };
+	struct buf names = { 0 };
+
+	r->err = vobject_keys(w->query, w->text, &uids, &names);
+	r->text = arena_take(&w->arena, &uids);
+	r->other = arena_take(&w->arena, &names);
 }
 
 static void edit_object(struct work *w, struct calendar_result *r)
@@ -378,6 +389,7 @@ static void (*const functions[])(struct work *w, struct calendar_result *r) = {
 	[CALENDAR_SET_STATUS] = set_status,
 	[CALENDAR_WRITE_MAIL] = write_mail,
 	[CALENDAR_READ_MAIL] = read_mail,
+	[CALENDAR_KEYS] = read_keys,
 };
 
 static void begin(struct work *w, struct codec *in)

@@ -47,9 +47,10 @@ enum calendar_op {
 	CALENDAR_WRITE_MAIL, /* message, made_s -> text */
 	/* other: the structure -> text, other: the author, method, summary */
 	CALENDAR_READ_MAIL,
+	CALENDAR_KEYS, /* -> text: the UIDs, other: the names; vobject_keys */
 };
 
-#define CALENDAR_OP_LAST CALENDAR_READ_MAIL
+#define CALENDAR_OP_LAST CALENDAR_KEYS
 
 struct calendar_request {
 	enum calendar_op op;
