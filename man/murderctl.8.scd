@@ -244,9 +244,23 @@ These commands need no running daemon.
 *metadata list*
 	List the server's shared entries with their values.
 
-*dns* _domain_
-	Print the SRV and CNAME records by which mail clients find the servers of
-	_domain_, as lines of a zone file. They follow this node's *autoconfig.servers*.
+*dns* _domain_ [*--check*]
+	Print the DNS records of _domain_, as lines of a zone file. They follow this node's
+	*autoconfig.servers*: SRV and CNAME for mail clients, and MX, SPF, DMARC and DKIM
+	if that names MX hosts. DKIM keys that exist are always printed.
+
+	*--check* asks the node's name servers, and marks each record as _ok_, _missing_,
+	_wrong_, or _unknown_ if there is no answer within 15 seconds. It exits with 1
+	unless all are ok, but for that of an old DKIM key. The meaning counts: a stricter
+	DMARC policy, further senders in SPF and a fallback MX are fine. Each host must
+	have an address, and SPF must pass all those of the MX hosts.
+
+*dkim rotate* _domain_ [*--switch* [*--force*]]
+	Make a next DKIM key under a new selector, unless there is one, and print the
+	records of the keys. *--switch* then signs with it, and *dns* lists the old record
+	for 7 more days. A switch is refused while the DNS lacks the new record, and within
+	7 days of the last one; *--force* skips both checks. If the current key is lost,
+	the next one signs at once, and the switch ends the trouble *secrets_lost*.
 
 *api-token create* _name_ [*--domain* _domain_] [*--read-only*] [*--allow* _what_,...] [*--if-missing*]
 	Print a new Bearer token for the REST API on *listen.api* and *listen.apis*.
@@ -768,7 +782,8 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	Change where a user's mail is, or the user's quota or privileges. No mail is copied.
 
 	*--disable* closes the user's connections on all nodes. Logins are refused, and
-	so is new mail, with "550 5.2.1". Stored mail is kept. *--enable* undoes it.
+	so is new mail, with "550 5.2.1". Stored mail is kept, and the user's outgoing queue
+	waits. *--enable* undoes it.
 
 	*--no-login* does the same, but mail still arrives, and an administrator can
 	log in for the user. *--login* undoes it.
@@ -965,7 +980,8 @@ or the older user if neither is lower-case. For such a pair, *user passwd* and
 	_backup_ if no snapshot has recorded the erasure. It cannot remove what is
 	*outside*: _shared_ (messages that others had too when the erasure began),
 	_snapshots_, _offsite_, _versions_, _former_bucket_, _former_prefixes_,
-	_old_server_, _removed_nodes_, _source_ and _system_.
+	_old_server_, _removed_nodes_, _source_, _others_ (their own data) and
+	_system_.
 
 *user erasures*
 	List the erased users, unfinished ones first. JSON key: *erasures*, each as
@@ -1152,7 +1168,8 @@ shared mailbox of that name exists.
 
 *mailbox create* _name_ [*--if-missing*]
 	Create a mailbox. A new shared tree has an empty ACL; grant rights with
-	*mailbox acl*. A subfolder gets a copy of its parent's ACL.
+	*mailbox acl*. A subfolder gets a copy of its parent's ACL. A shared folder of a
+	domain is named like _example.org!news_.
 
 *mailbox delete* _name_
 	Delete a mailbox. As with IMAP DELETE, its mail stays on disk for

@@ -499,7 +499,7 @@ Each LMTP recipient gets one line, or one for each action of a Sieve script. Its
 
 *event=policy*
 	*listen.policy* has refused a recipient or could not check it. Fields: *result*
-	(_refused_ or _unchecked_), *user* (the SMTP login), *to*, *size*, *reason*.
+	(_refused_ or _unchecked_), *user* (the SMTP login), *to*, *size*, *reason*, *sender*.
 
 *event=sending_limit*
 	A user has reached the sending limit of this hour. Fields: *user*, *mail* (_own_ or
@@ -514,7 +514,7 @@ Each LMTP recipient gets one line, or one for each action of a Sieve script. Its
 
 *event=spam_training*
 	rspamd has taken a message. Fields: *class* (_spam_ or _ham_), *result*
-	(_learned_ or _skipped_), *user*, *reason*.
+	(_learned_ or _skipped_), *user*, *reason*, *receiver*.
 
 *event=imip_not_applied*
 	The mail with this *message_id* was delivered to _user_, but its invitation or reply was not
@@ -599,12 +599,15 @@ whatever *log_level* is:
 - *admin*, *user_add*, *user_rename*, *user_remove*, *account*, *password_change*,
   *two_factor* and *migrated*
 - *login*, *login_failed*, *refused* and *policy*. Of those with the same event, user
-  and address, 100 an hour are kept, and the last has *more=yes*.
+  and address, 100 an hour are kept, and the last has *more=yes*. A name without an
+  account may be a password, so a failed login has *user=(unknown)* instead.
 
-The user id of a Unix socket's peer is called *peer_uid* there, and *event=admin* lacks
-the words of searches. *event=history_gap* stands for lines that were lost in the
-*duration_ms* before it. Its *reason* is _overload_, _disk_, _damage_ or _crash_.
-A search of that period exits with status 1, as does one beyond *log_history*.
+The user id of a Unix socket's peer is called *peer_uid* there. *event=admin* lacks
+the words of searches, and *event=sieve_error* what its reason quotes.
+*event=history_gap* stands for lines that were lost in the *duration_ms* before it. Its
+*reason* is _overload_, _disk_, _damage_, _deleted_, _node_removed_ or _crash_.
+A search of that period exits with status 1. So does one that may match a repeat that was not kept, or that
+begins before a node's history does. Without *--since*, a search covers *log_history*.
 
 The files are deleted up to a day after their time. The oldest go earlier if they take
 over 4 GiB, or while less than twice *store.space_min* is free. They are not backed up.
@@ -693,7 +696,7 @@ _/var/lib/murder_
 	- _reserve/_, _\*.spare_: space that the node needs on a full disk
 	- _tls/_: the default certificate and key for clients
 	- _certificate/_: the cluster's certificate and its key
-	- _secrets.key_: the key for second factors and the passwords of backends
+	- _secrets.key_: the key for second factors, DKIM keys and the passwords of backends
 	- _admin.sock_: the default admin socket
 
 # STANDARDS

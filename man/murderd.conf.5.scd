@@ -313,7 +313,8 @@ A service without an address is disabled. If none of *listen.imap*,
 
 *listen.socketmap*
 	Postfix's socketmap protocol, with the maps *recipients*, *senders*,
-	*aliases* and *domains*. Default: none.
+	*aliases*, *domains*, *own* and *dkim*. The last has private keys, and is
+	answered only on a Unix socket without a PROXY header. Default: none.
 
 *listen.policy*
 	Postfix's policy protocol, which refuses mail for full mailboxes at RCPT. It also
@@ -420,6 +421,10 @@ The last three have no effect on a member; use *murderctl node set*.
 	_pop3_, _submissions_, _submission_, _sieve_ and _https_. IMAP and submission
 	are required. Default: none, which turns this off.
 
+	Entries such as "smtp://mx1.example.org" name the hosts that receive and send
+	the site's mail. Clients do not see them. With one, every hosted domain gets a
+	DKIM key, and *murderctl dns* prints the records for mail.
+
 *autoconfig.name*
 	The provider's name, which clients show. Default: the domain of the address.
 
@@ -442,6 +447,14 @@ The last three have no effect on a member; use *murderctl node set*.
 	*murderctl status* reports those that fail: account sources, OAuth, Kerberos, the
 	SMTP relay, foreign backends and the MUPDATE master. Range: "0s" (never) to "1d".
 	Default: "15s".
+
+*monitor.checks*
+	A file in which another program reports on this machine, of at most 32 lines
+	and 8 KiB: _NAME_ *OK*|*WARNING*|*CRITICAL* _TEXT_ [| _key_=_number_ ...].
+	Names and keys have up to 32 letters, digits, "-", "\_" and ".". The numbers
+	follow the last "|". The node reads the file every second. It is a critical
+	trouble if the file is empty, malformed, older than 60 seconds, or missing
+	later than 10 seconds after the start. Default: none.
 
 # PROXIES
 
@@ -1105,7 +1118,8 @@ Use the same values on all nodes. _docs/events.md_ has the format of requests.
 
 *rspamd.url*
 	rspamd's controller, as a URL or as "unix:/path". It learns the messages that
-	users move into or out of Junk. Default: none.
+	users move into or out of Junk. Of a list of up to 8, each learns all of them;
+	list them in the same order on all nodes. Default: none.
 
 *rspamd.password_file*
 	A file whose first line is the controller's password. Default: none.
@@ -1227,10 +1241,14 @@ See _docs/sieve.md_. Use the same values and files on all nodes.
 	The From address of reject notices. Default: _postmaster@_ and *hostname*.
 
 *smtp.relay*
-	The SMTP server, "host:port", that takes all outgoing mail: that of Sieve scripts,
+	The SMTP server, "host:port" or "unix:/PATH", that takes all outgoing mail: that of Sieve scripts,
 	vacation replies, invitations, JMAP submissions, and copies for the outside
 	members of LDAP groups. Without it, a redirected message is kept, no reply is
 	sent, and *reject* refuses in LMTP. Default: none.
+
+	If the relay offers XCLIENT with LOGIN, that names the user of a submission,
+	reply, notification, invitation or reject notice, and takes the place of
+	*smtp.user*. Redirects and the copies of aliases and lists name no user.
 
 *smtp.tls*
 	"none", "starttls" or "implicit". The certificate must be valid for the host

@@ -5,6 +5,7 @@ The base and the layers are kept in ~/.cache/murder-test, which may be deleted.
 Only the build uses the network.
 
 The image gets the programs of $MURDER_BUILD, or the package $MURDER_PACKAGE.
+For another Debian release, such as MURDER_SUITE=trixie, it compiles the tree.
 """
 
 import atexit
@@ -26,10 +27,11 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache",
              "murder-test")
-SUITE = platform.freedesktop_os_release().get("VERSION_CODENAME", "")
+OWN_SUITE = platform.freedesktop_os_release().get("VERSION_CODENAME", "")
+SUITE = os.environ.get("MURDER_SUITE", OWN_SUITE)
 BASE = f"localhost/murder-base:{SUITE}"
 # Several work trees share the cache.
-TAG = hashlib.sha256(bytes(ROOT)).hexdigest()[:12]
+TAG = hashlib.sha256(bytes(ROOT) + SUITE.encode()).hexdigest()[:12]
 HOST = "192.0.2.1"  # the namespace's own address
 INSIDE = "MURDER_CONTAINERS"  # the variable that names the test's folder
 PROGRAMS = ("murderd", "murderctl")
@@ -99,16 +101,22 @@ def folder() -> Path:
     return Path(os.environ[INSIDE], "files")
 
 
-def use_storage(where: Path, images: str = "") -> None:
-    """Points podman, in all later commands, to `where` and to no registry."""
+def storage(where: Path, images: str = "") -> dict[str, str]:
+    """The variables that point podman to `where` and to no registry."""
     where.mkdir(parents=True, exist_ok=True)
+    variables = {}
     for variable, text in (("CONTAINERS_CONF", ENGINE),
                            ("CONTAINERS_STORAGE_CONF", STORAGE),
                            ("CONTAINERS_REGISTRIES_CONF", "")):
         path = where / variable.lower()
         fresh = path.with_suffix(f".{os.getpid()}")
         fresh.write_text(text.format(folder=where, images=images))
-        os.environ[variable] = str(fresh.replace(path))
+        variables[variable] = str(fresh.replace(path))
+    return variables
+
+
+def use_storage(where: Path, images: str = "") -> None:
+    os.environ.update(storage(where, images))
 
 
 @contextlib.contextmanager
@@ -120,8 +128,8 @@ def scratch() -> Iterator[Path]:
 def make_base() -> None:
     mirrors = run("apt-get", "indextargets", "--format", "$(REPO_URI)",
                   "Identifier: Packages", "Origin: Debian",
-                  f"Codename: {SUITE}").split()
-    assert mirrors, f"apt knows no Debian mirror for {SUITE}: apt-get update"
+                  f"Codename: {OWN_SUITE}").split()
+    assert mirrors, f"apt knows no Debian mirror for {OWN_SUITE}: apt-get update"
     options = run("apt-config", "dump", "Acquire::http", "Acquire::https",
                   "Acquire::Check-Date", "Acquire::Check-Valid-Until")
     with scratch() as where:
@@ -182,8 +190,12 @@ def make_stand_in(programs: list[Path], where: Path) -> None:
 
 def build_target(target: str) -> None:
     options = ("--build-arg", f"BASE={BASE}", "--target", target)
-    if target != "murder":
+    if target not in ("murder", "site"):
         build(image(target), ROOT, *options)
+        return
+    if SUITE != OWN_SUITE and "MURDER_PACKAGE" not in os.environ:
+        build(image(target), ROOT, *options, "--build-arg",
+              "DEB_BUILD_OPTIONS=noopt nocheck noautodbgsym")
         return
     with scratch() as where:
         options += ("--build-context", f"package={where}")
@@ -194,11 +206,12 @@ def build_target(target: str) -> None:
         programs = [Path(os.environ["MURDER_BUILD"], name).resolve()
                     for name in PROGRAMS]
         make_stand_in(programs, where)
-        build(image("empty"), ROOT, *options)
+        build(image("empty-" + target), ROOT, *options)
         for program in programs:
             run("strip", "-o", where / program.name, program)
         (where / "Containerfile").write_text(
-            f"FROM {image('empty')}\nCOPY {' '.join(PROGRAMS)} /usr/sbin/\n")
+            f"FROM {image('empty-' + target)}\n"
+            f"COPY {' '.join(PROGRAMS)} /usr/sbin/\n")
         build(image(target), where)
 
 

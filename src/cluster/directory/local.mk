@@ -14,6 +14,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/directory_setting.c \
 	src/cluster/directory/directory_verify.c \
 	src/cluster/directory/directory_verify.h \
+	src/cluster/directory/secrets/dkim.c \
+	src/cluster/directory/secrets/dkim.h \
 	src/cluster/directory/secrets/secrets.c \
 	src/cluster/directory/secrets/secrets.h \
 	src/cluster/directory/secrets/secrets_key.c \
@@ -145,6 +147,8 @@ src_cluster_libcluster_a_SOURCES += \
 	src/cluster/directory/undo/erasure.h \
 	src/cluster/directory/undo/erasure_begin.c \
 	src/cluster/directory/undo/erasure_begin.h \
+	src/cluster/directory/undo/erasure_traces.c \
+	src/cluster/directory/undo/erasure_traces.h \
 	src/cluster/directory/undo/losses.c \
 	src/cluster/directory/undo/lost_nodes.c \
 	src/cluster/directory/undo/lost_nodes.h \

@@ -142,6 +142,9 @@ def a_list_takes_mail_only_from_its_posters():
         for sender in "jane@example.org", "boss@example.net", "boss", "":
             assert post(node, 9, sender) == NO_POSTER
             assert policy(node, sender=sender) == NO_POSTER
+        [line] = node.ctl_text("log", "search", "--address", "boss@example.net",
+                               "--event", "policy").splitlines()
+        assert NO_POSTER in line and ALL in line, line
         assert numbers(node) == [0, 1, 2]
         assert policy(node, sender=BOSS) == "DUNNO"
         assert policy(node, sender=BOSS, policy_context="outside") == NO_POSTER
@@ -239,6 +242,31 @@ def a_refused_message_does_not_bounce_untried_members():
         assert reached(relay) == dict.fromkeys([*later, BOSS], 1)
         [bounce] = map(str, relay.to(BOSS))
         assert GUEST in bounce and later[0] not in bounce
+        node.verify()
+
+
+@test
+def a_refused_message_bounces_for_no_member_who_was_deferred():
+    relay = Relay()
+    members = guests(5)
+    full = members[0], members[2]
+    relay.replies = {("RCPT", one): "452 4.2.2 full" for one in full} | {
+        ("DATA", one): "554 5.7.1 not for these" for one in members}
+    with site(relay) as node:
+        add_users(node, "boss")
+        add_list(node, members)
+        assert post(node, 1) == "250"
+
+        def left():
+            node.ctl("queue", "flush")
+            return sorted(one["to"] for one in queue(node))
+
+        until(lambda: left() == list(full), "the deferred members")
+        bounces = "".join(map(str, relay.to(BOSS)))
+        assert [one for one in members if one not in bounces] == list(full)
+        relay.replies = {}
+        until(lambda: not left())
+        assert set(reached(relay)) == {*full, BOSS}
         node.verify()
 
 

@@ -63,6 +63,7 @@ struct attempt {
 	struct sha256 body;
 	struct relay_send *send;
 	struct relay_split split;
+	struct slice author;       /* as in struct relay_order */
 	enum relay_result relayed; /* its last result */
 	bool ending;   /* TAKE or the final dot is under way, or past */
 	bool checking; /* RECHECK or COUNT is under way */
@@ -347,12 +348,32 @@ static void on_relay(void *owner, enum relay_result result, const char *text)
 	flow_resume(&attempt->flow, ERR_NONE);
 }
 
+/* A signer trusts the name, so mail that is only passed on must have none. */
+static void find_author(struct attempt *attempt, struct store_txn *txn)
+{
+	const struct outbox_owner *owner = &attempt->entry.owner;
+	enum outbox_kind kind = attempt->entry.mail.kind;
+	struct directory_user user;
+
+	if (owner->id == 0 ||
+	    (kind != OUTBOX_SUBMISSION && kind != OUTBOX_INVITATION &&
+	     kind != OUTBOX_VACATION && kind != OUTBOX_NOTIFY &&
+	     kind != OUTBOX_NOTICE))
+		return;
+	attempt->author = owner->name;
+	if ((!directory_user_find(txn, owner->name, &user) ||
+	     user.id != owner->id) &&
+	    undo_user_find(txn, owner->id, &user))
+		attempt->author = arena_slice(&attempt->arena, user.name);
+}
+
 /* A wrong relay that accepts a redirect may get the only copy. */
 static enum err check_relay(struct flow *flow, struct store_txn *txn)
 {
 	const struct settings *settings = flow->node->settings;
 	struct attempt *attempt = flow->owner;
 
+	find_author(attempt, txn);
 	if (!settings->smtp.relay)
 		attempt->reason = NO_RELAY;
 	else if (!settings->local_addresses &&
@@ -426,8 +447,10 @@ static enum verdict judge_owner(struct attempt *attempt, struct store_txn *txn)
 			"an administrator has removed it from the queue");
 	if (!has_name && !undo_user_find(txn, entry->owner.id, &user))
 		return judge_count(attempt, txn, entry->owner.name);
-	if (!account_is_able(txn, &user, ACCOUNT_QUEUES))
+	if (account_is_dormant(txn, &user))
 		return because(attempt, IS_REFUSED, SENDER_NOT_ABLE);
+	if (!account_is_able(txn, &user, ACCOUNT_QUEUES))
+		return because(attempt, MUST_WAIT, "the user is disabled");
 	if (!account_is_able(txn, &user, ACCOUNT_SENDS))
 		return because(attempt, MUST_WAIT, "the user is locked");
 	return judge_count(attempt, txn, user.name);
@@ -445,6 +468,9 @@ static enum err check_owner(struct flow *flow, struct store_txn *txn)
 static struct flow_next follow_verdict(struct attempt *attempt)
 {
 	MUST(attempt->verdict != MAY_GO);
+	if (attempt->verdict == MUST_WAIT &&
+	    !node_has(attempt->flow.node, FEATURE_LOCKS))
+		return flow_go(&attempt->flow, DEFER);
 	if (attempt->verdict == MUST_WAIT)
 		return propose(attempt, OUTBOX_WAIT,
 			       TUNED(outgoing_wait_ms, WAIT_MS), CHANGED);
@@ -491,7 +517,8 @@ static struct flow_next send_entry(struct flow *flow)
 	}
 	attempt->send = relay_send_start(&(struct relay_order){
 		flow->node, attempt->group->number, &attempt->entry,
-		attempt->body, on_relay, attempt, false, &attempt->split });
+		attempt->body, on_relay, attempt, false, &attempt->split,
+		attempt->author });
 	return flow_wait(RECHECK);
 }
 
