@@ -12,6 +12,7 @@
 #include "raft/apply/meta.h"
 
 #define SLOTS_MIN 64
+#define TOKENS_MAX 131072 /* they take 1 MiB; a set with more never holds */
 #define UNLISTED_ROWS_MAX 16
 
 /* With a longer journal than this, reading again is cheaper. */
@@ -115,6 +116,8 @@ static void note_read(void *arg, const struct store_range *range)
 	uint32_t token;
 
 	set->reads++;
+	if (set->count == TOKENS_MAX)
+		set->mark.journal = 0;
 	if (set->mark.journal == 0)
 		return;
 	if (!set->filter(&listed.table, &listed.prefix)) {

@@ -13,6 +13,9 @@
 #include "node/settings/user_names.h"
 #include "server/mail/mailbox/memo.h"
 
+/* Bytes of names. What one user shares with anyone is in every user's list. */
+#define SHARES_KEPT_MAX ((size_t)64 * 1024)
+
 enum err mail_find(const struct namespace_view *view, struct store_txn *txn,
 		   struct slice folder, struct arena *arena,
 		   struct directory_mailbox *mailbox_r)
@@ -44,39 +47,53 @@ bool mail_find_parent(const struct settings *settings, struct store_txn *txn,
 }
 
 /*
- * Each name ends with a 0 byte. The index has all the user's own folders too.
- * One walk takes only so many identifiers.
+ * The index has all the user's own folders too. One walk takes only so many
+ * identifiers.
  */
-static enum err read_shares(struct memo *memo, struct store_txn *txn,
-			    struct buf *out)
+static void walk_shares(const struct access *access, mail_share_visit *visit,
+			void *arg)
 {
-	const struct access *access = memo->owner;
 	struct slice others[IDENTITY_GROUPS_MAX];
 	struct identity who = { .user = access->user, .groups = others };
 	struct directory_shared_walk walk;
 	struct arena arena = { 0 };
 	struct buf groups = { 0 };
+	bool wants_more = true;
 	struct slice rest;
 	struct slice name;
 
 	who.group_count = acl_other_spellings(
-		txn, who.user, access->default_domain, &arena, others);
+		access->txn, who.user, access->default_domain, &arena, others);
 	access_add_group_identifiers(access, &groups);
 	rest = buf_slice(&groups);
 	do {
 		while (rest.len > 0 && who.group_count < IDENTITY_GROUPS_MAX)
 			others[who.group_count++] = slice_cut(&rest, 0);
-		directory_shared_walk(&walk, txn, &who, 0);
-		while (directory_shared_next(&walk, &name))
-			if (!names_is_owner(name, who.user)) {
-				buf_add_slice(out, name);
-				buf_add_octet(out, 0);
-			}
+		directory_shared_walk(&walk, access->txn, &who, 0);
+		while (wants_more && directory_shared_next(&walk, &name))
+			wants_more = names_is_owner(name, who.user) ||
+				     visit(arg, access, name);
 		directory_shared_walk_end(&walk);
 		who.group_count = 0;
-	} while (rest.len > 0);
+	} while (wants_more && rest.len > 0);
 	buf_fini(&groups);
 	arena_fini(&arena);
+}
+
+static bool keep_share(void *arg, const struct access *access unused_arg,
+		       struct slice name)
+{
+	struct buf *names = arg;
+
+	buf_add_slice(names, name);
+	buf_add_octet(names, 0);
+	return names->len <= SHARES_KEPT_MAX;
+}
+
+static enum err read_shares(struct memo *memo, struct store_txn *txn unused_arg,
+			    struct buf *out)
+{
+	walk_shares(memo->owner, keep_share, out);
 	return ERR_NONE;
 }
 
@@ -92,12 +109,16 @@ void mail_find_shares(const struct node *node, const struct access *access,
 			     .owner = &own };
 	struct directory_user user;
 	struct buf names = { 0 };
-	struct slice rest;
+	struct slice rest = SLICE_NONE;
 
 	if (directory_user_find(access->txn, access->user, &user))
 		memo.user = user.id;
 	MUST(!memo_read(&memo, access->txn, &names));
-	rest = arena_take(arena, &names);
+	if (names.len > SHARES_KEPT_MAX)
+		walk_shares(access, visit, arg);
+	else
+		rest = arena_take(arena, &names);
+	buf_fini(&names);
 	while (rest.len > 0 && visit(arg, access, slice_cut(&rest, 0)))
 		continue;
 }

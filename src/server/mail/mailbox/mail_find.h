@@ -39,7 +39,7 @@ must_use bool mail_find_parent(const struct settings *settings,
 /*
  * Visits the internal names that are shared with the user in any spelling, with
  * the user's groups, or with anyone, until `visit` returns false. None is the
- * user's own. They are in the arena, and one may come twice.
+ * user's own. They are in the arena or the transaction; one may come twice.
  */
 typedef bool mail_share_visit(void *arg, const struct access *access,
 			      struct slice name);

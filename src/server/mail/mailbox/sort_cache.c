@@ -174,7 +174,7 @@ bool sort_cache_close(struct sort_cache *cache)
 	LIST_FOREACH_SAFE (&cache->idle, it) {
 		struct slot *slot = LIST_ENTRY(it, struct slot, link);
 
-		if (is_imap(slot->name))
+		if (is_imap(slot->name) || slot->name.uidvalidity != 0)
 			evict(cache, slot, &evicted);
 	}
 	TREE_FOREACH (&cache->slots, it)

@@ -27,10 +27,8 @@
 /* Under one such name a UID always means the same message (invariant 8). */
 struct sort_cache_name {
 	uint64_t mailbox;
-	uint32_t uidvalidity;
-	/* 0 for IMAP. Else `uidvalidity` is an enum memo_kind, or 0 for JMAP.
-	 */
-	uint64_t reader;
+	uint32_t uidvalidity; /* with a reader: enum memo_kind, or 0 for JMAP */
+	uint64_t reader;      /* 0 for IMAP */
 };
 
 struct sort_cache_table {
@@ -58,8 +56,9 @@ void sort_cache_put(struct sort_cache *cache, struct sort_cache_name name,
 		    struct sort_cache_table table);
 
 /*
- * Drops IMAP's tables, the only ones that are saved. Until sort_cache_open they
- * count as taken by another command. False: a command still has one; repeat it.
+ * Drops idle memos, and IMAP's tables, the only ones that are saved. Until
+ * sort_cache_open those count as taken by another command. False: a command
+ * still has one; repeat it.
  */
 must_use bool sort_cache_close(struct sort_cache *cache);
 void sort_cache_open(struct sort_cache *cache);

@@ -87,6 +87,20 @@ Test(read_set, it_does_not_hold_for_other_tables)
 	dir_close(&other);
 }
 
+Test(read_set, its_memory_is_bounded)
+{
+	struct store_txn *txn = snapshot();
+	struct store_value value;
+
+	read_set_begin(&set, txn, 0);
+	for (uint32_t i = 0; i < 200000; i++)
+		(void)store_get(txn, DIRECTORY_TABLE_USER,
+				slice_of(&i, sizeof(i)), &value);
+	read_set_end(&set, txn);
+	cr_assert_leq(read_set_bytes(&set), 1u << 20);
+	cr_assert(!read_set_holds(&set, txn));
+}
+
 Test(read_set, rows_outside_the_journal_are_compared)
 {
 	struct store_txn *txn = snapshot();

@@ -3,6 +3,7 @@
  */
 #include <criterion/criterion.h>
 
+#include "server/mail/mailbox/memo.h"
 #include "server/mail/mailbox/sort_cache.h"
 
 static void note_eviction(void *is_evicted)
@@ -35,6 +36,20 @@ Test(sort_cache, a_reader_above_its_share_evicts_its_own_tables)
 	for (unsigned i = 0; i < SORT_CACHE_MAILBOXES; i++)
 		put(cache, 3, i, 1, own);
 	cr_assert(!others && !own[2]);
+	sort_cache_free(&cache);
+}
+
+Test(sort_cache, closing_drops_memos)
+{
+	const struct sort_cache_name name = { 1, MEMO_DAV_KEYS, 1 };
+	struct sort_cache *cache = sort_cache_new();
+	bool evicted = false;
+	void *data;
+
+	cr_assert(sort_cache_take(cache, name, &data));
+	sort_cache_put(cache, name,
+		       (struct sort_cache_table){ &evicted, 1, note_eviction });
+	cr_assert(sort_cache_close(cache) && evicted);
 	sort_cache_free(&cache);
 }
 
