@@ -1,11 +1,15 @@
 #!/usr/bin/env python3
 """A query by UID or name of a large collection finds exactly what matches."""
 
+import pathlib
+import re
+
 import cluster
 import dav_client
 import murder
 from dav_client import Client, card, element, event, prop
 from jmap_site import run_all, same
+from polling import until
 
 test = murder.Tests()
 COUNT = 520  # more than a page
@@ -109,6 +113,35 @@ def events_are_found_by_what_their_reader_sees():
                 + having("UID", text("mine")) + "</C:comp-filter>"), ["5"])
     shown = eve.get(bob.calendar + "p").body.decode().split("SUMMARY:")[1]
     same(events(eve, having("SUMMARY", text(shown.split()[0]))), ["p"])
+
+
+@test
+def keys_are_derived_of_bodies_that_were_damaged_at_first():
+    def bytes_read():
+        io = pathlib.Path(f"/proc/{site[1].process.pid}/io").read_text()
+        return int(re.search(r"rchar: (\d+)", io)[1])
+
+    def is_cheap():
+        before = bytes_read()
+        same(found(cat, cat.addressbook, "CR:addressbook-query", element(
+            "C:filter", having("FN", text("0017"))).replace("C:", "CR:")),
+             ["17"])
+        return bytes_read() - before < COUNT * 10
+
+    with Site(2, "mail_groups = 1;") as site:
+        site.user("cat")
+        cat = Client(site[0], "cat")
+        cat.propfind(cat.addressbook, "D:displayname")
+        fill(cat, cat.addressbook, card)
+        site.settle()
+        site[1].stop()
+        site[1].start()
+        site.settle()
+        for path in pathlib.Path(site[1].data).glob("bodies/**/*.seg"):
+            with path.open("r+b") as file:
+                file.write(bytes(path.stat().st_size))
+        cat = Client(site[1], "cat")
+        until(is_cheap, "each query reads all cards")
 
 
 with Site(1) as SITE:

@@ -6,7 +6,7 @@
 #include "server/protocols/dav/key_table.h"
 
 #include "base/mem.h"
-#include "cluster/mailgroup/mailgroup.h"
+#include "cluster/mailgroup/mailgroup_row.h"
 #include "cluster/mailgroup/resource/resource_personal.h"
 #include "dav/port.h"
 #include "server/mail/mailbox/mail_service.h"
@@ -15,7 +15,10 @@
 #include "server/protocols/dav/sandbox/calendar_call.h"
 
 #define TABLE_MESSAGES_MIN 200
-#define KEYS_MAX 4096 /* bytes; a resource with more is always read */
+
+/* Bytes of keys. A resource that exceeds either is always read. */
+#define KEYS_MAX 4096
+#define TABLE_KEYS_MAX (SORT_CACHE_BYTES / SORT_CACHE_SHARES / 2)
 
 struct row {
 	uint32_t message;
@@ -53,19 +56,28 @@ static void table_free(void *table)
 	mem_free(table);
 }
 
+static bool get_shared(struct query_run *run, uint64_t mailbox,
+		       uint32_t message, struct resource *resource_r)
+{
+	return resource_get(run->txn, mailbox, message, resource_r) &&
+	       resource_r->record.kind != RESOURCE_PERSONAL_KIND;
+}
+
 /* ---- deriving ---- */
 
 static void add_row(struct key_table *table, uint32_t message,
 		    const struct calendar_result *result)
 {
+	size_t len = result->text.len + result->other.len;
 	struct row row = { .message = message };
 
 	if (result->err == ERR_UNAVAILABLE)
 		return;
-	if (!result->err && result->text.len + result->other.len <= KEYS_MAX) {
+	if (!result->err && len <= KEYS_MAX &&
+	    table->keys.len + len <= TABLE_KEYS_MAX) {
 		row.has_keys = true;
 		row.uids_len = (uint16_t)result->text.len;
-		row.len = (uint16_t)(result->text.len + result->other.len);
+		row.len = (uint16_t)len;
 		buf_add_slice(&table->keys, result->text);
 		buf_add_slice(&table->keys, result->other);
 	}
@@ -101,21 +113,16 @@ static size_t add_message(struct query_run *run, struct key_table *table,
 {
 	struct resource resource;
 	struct buf body = { 0 };
-	enum err err;
 
-	if (!resource_get(run->txn, mailbox, message, &resource) ||
-	    resource.record.kind == RESOURCE_PERSONAL_KIND) {
+	if (!get_shared(run, mailbox, message, &resource)) {
 		if (!store_txn_error(run->txn))
 			uidset_add(&table->messages, message, message);
 		return 0;
 	}
-	err = resource.size > DAV_RESOURCE_MAX
-		      ? ERR_TOO_BIG
-		      : query_read_body(run, &resource.hash, 0,
-					(size_t)resource.size, &body);
-	if (err) {
-		add_row(table, message,
-			&(struct calendar_result){ .err = err });
+	/* A missing body gets no row, so that a later query tries again. */
+	if (resource.size > DAV_RESOURCE_MAX ||
+	    query_read_body(run, &resource.hash, 0, (size_t)resource.size,
+			    &body)) {
 		buf_fini(&body);
 		return 0;
 	}
@@ -151,25 +158,19 @@ static void derive(struct query_run *run, struct key_table *table,
 	mem_free(batch);
 }
 
-/* Returns whether it now has all that exist. A mostly expunged one starts anew.
- */
-static bool update(struct query_run *run, struct key_table *table,
-		   uint64_t mailbox, const struct uidset *existing)
+/* `missing` gets what it still lacks. A mostly expunged table is emptied. */
+static void update(struct query_run *run, struct key_table *table,
+		   uint64_t mailbox, const struct uidset *existing,
+		   struct uidset *missing)
 {
-	struct uidset missing = { 0 };
-	bool is_complete;
-
 	if (uidset_size(&table->messages) > 2 * uidset_size(existing))
 		table_clear(table);
-	uidset_copy(&missing, existing);
-	uidset_remove_set(&missing, &table->messages);
-	if (missing.count > 0) {
-		derive(run, table, mailbox, &missing);
-		uidset_remove_set(&missing, &table->messages);
+	uidset_copy(missing, existing);
+	uidset_remove_set(missing, &table->messages);
+	if (missing->count > 0) {
+		derive(run, table, mailbox, missing);
+		uidset_remove_set(missing, &table->messages);
 	}
-	is_complete = missing.count == 0;
-	uidset_fini(&missing);
-	return is_complete;
 }
 
 /* ---- searching ---- */
@@ -221,27 +222,39 @@ bool key_table_walk(struct query_run *run, const struct store_request *request,
 		    resource_visit *visit, void *arg)
 {
 	uint64_t mailbox = request->changes.mailbox;
-	const struct sort_cache_name name = { request->incarnation,
-					      MEMO_DAV_KEYS, mailbox };
+	struct sort_cache_name name = { request->incarnation, MEMO_DAV_KEYS,
+					0 };
 	struct sort_cache *cache = run->node->server->mail->sort_cache;
 	struct sort_cache_table kept = { .free = table_free };
 	struct uidset existing = { 0 };
-	bool is_complete = false;
+	struct uidset missing = { 0 };
+	struct mailgroup_mailbox row;
+	struct resource resource;
 	struct key_table *table;
+	bool serves;
 
+	/* All collections of an owner have one share of the cache. */
+	if (mailgroup_mailbox_get(run->txn, mailbox, &row) &&
+	    row.exists >= TABLE_MESSAGES_MIN)
+		name.reader = row.root;
+	if (name.reader == 0 || !sort_cache_take(cache, name, &kept.data))
+		return false;
+	if (!kept.data)
+		kept.data = mem_zalloc(1, sizeof(*table));
+	table = kept.data;
 	mailgroup_uids(run->txn, mailbox, &existing);
-	if (uidset_size(&existing) >= TABLE_MESSAGES_MIN &&
-	    sort_cache_take(cache, name, &kept.data)) {
-		if (!kept.data)
-			kept.data = mem_zalloc(1, sizeof(*table));
-		table = kept.data;
-		is_complete = update(run, table, mailbox, &existing);
-		if (is_complete)
-			search(run, table, request, &existing, visit, arg);
-		kept.bytes = table->rows.cap + table->keys.cap +
-			     table->messages.count * sizeof(struct uid_range);
-		sort_cache_put(cache, name, kept);
-	}
+	update(run, table, mailbox, &existing, &missing);
+	serves = uidset_size(&missing) <= DAV_PAGE_COUNT;
+	for (uint64_t i = 0; serves && i < uidset_size(&missing); i++)
+		if (get_shared(run, mailbox, uidset_nth(&missing, i),
+			       &resource))
+			(void)visit(arg, &resource);
+	if (serves)
+		search(run, table, request, &existing, visit, arg);
+	kept.bytes = table->rows.cap + table->keys.cap +
+		     table->messages.count * sizeof(struct uid_range);
+	sort_cache_put(cache, name, kept);
 	uidset_fini(&existing);
-	return is_complete;
+	uidset_fini(&missing);
+	return serves;
 }

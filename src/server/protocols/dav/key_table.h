@@ -9,8 +9,9 @@
 
 /*
  * Visits the resources that may have one of the request's words, in no
- * particular order. False: it has visited none, and all must be read. It then
- * derives the keys of up to a page of them.
+ * particular order; `visit` may be called again after it has returned false.
+ * False: it has visited none, and all must be read. Each call derives the keys
+ * of up to a page of resources.
  */
 must_use bool key_table_walk(struct query_run *run,
 			     const struct store_request *request,
