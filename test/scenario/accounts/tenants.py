@@ -8,6 +8,7 @@ import murder
 from dav_client import Client, element, prop
 from imap_client import Imap
 from jmap_site import run_all, same
+from polling import until
 
 test = murder.Tests()
 SETTINGS = 'default_domain = "home.test"; acl.share_across_domains = true;'
@@ -87,6 +88,31 @@ def an_administrator_lists_its_domains_its_own_folders_and_shares():
     with Imap(NODE.imap_port, "boss@b.test") as imap:
         imap.ok("CREATE Own")
     assert "boss/Own" in names()
+
+
+@test
+def the_index_follows_an_upgrade_a_rename_and_an_erasure():
+    def of(domain):
+        users = node.ctl("user", "list", "--domain", domain)["users"]
+        return [user["name"] for user in users]
+
+    if not murder.has_faults():
+        return
+    with murder.Node(env={"MURDER_TUNE": "feature_level=26"}) as node:
+        node.ctl("domain", "add", "old.test")
+        for name in "ann@old.test", "bob@old.test", "cat@other.test":
+            node.user(name)
+        same(of("old.test"), ["ann@old.test", "bob@old.test"])
+        node.stop()
+        del node.env["MURDER_TUNE"]
+        node.start()
+        until(lambda: node.try_ctl("domain", "rename", "old.test",
+                                   "new.test")[0] == 0, node.log_text)
+        same(of("old.test"), [])
+        same(of("new.test"), ["ann@new.test", "bob@new.test"])
+        node.ctl("user", "erase", "bob@new.test")
+        same(of("new.test"), ["ann@new.test"])
+        node.verify()  # it reports an entry without a user
 
 
 with dav_client.listening(murder.Node(settings=SETTINGS)) as NODE:

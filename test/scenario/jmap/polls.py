@@ -5,12 +5,16 @@ A node keeps the result of a long read from its second time on, so each check
 polls three times before it makes its change, at another node.
 """
 
+import pathlib
+
+import cloning
 import cluster
 import dav_client
 import jmap_client
 import murder
 from imap_client import Imap
 from jmap_site import User, letter, refused, run_all, same
+from polling import until
 
 test = murder.Tests()
 FOLDERS = 300
@@ -21,9 +25,10 @@ class Site(cluster.Cluster):
         return dav_client.listening(jmap_client.enable(super().new_node()))
 
 
-def large_account(name):
-    SITE[0].user(name)
-    imap = Imap(SITE[0].imap_port, name)
+def large_account(name, node=None):
+    node = node or SITE[0]
+    node.user(name)
+    imap = Imap(node.imap_port, name)
     imap.pipeline([f"CREATE F{n}" for n in range(FOLDERS)])
     return imap
 
@@ -146,6 +151,110 @@ def noop_reports_all_that_notify_wants():
     assert "NonExistent" in reported(other.ok, "DELETE F10")
     assert "New" in reported(other.ok, "CREATE New")
     assert "MESSAGES 1" in reported(other.append, "New", letter("2"))
+
+
+@test
+def shares_too_many_to_keep_are_all_listed():
+    for name in "gus", "hal":
+        SITE[0].user(name)
+    owner = Imap(SITE[0].imap_port, "gus")
+    names = [f"{n:0400}" for n in range(200)]
+    owner.pipeline([command for name in names
+                    for command in (f"CREATE {name}", f"SETACL {name} hal l")])
+    imap = Imap(FRONTEND.imap_port, "hal")
+    for _ in range(4):
+        listed = imap.text('LIST "" "Other Users/gus/*"')
+        same([name for name in names if name in listed], names)
+        owner.ok(f"DELETEACL {names.pop()} hal")
+
+
+@test
+def push_follows_mail_and_folders():
+    imap = large_account("ida")
+    ida = User(FRONTEND, "ida", False)
+    with ida.events() as events:
+        def pushed(kind, change, *arguments):
+            (old,) = {ida.state(kind) for _ in range(3)}
+            change(*arguments)
+            # Before any poll, which would update the index itself.
+            new = next(state for event in events if (
+                state := event.data["changed"][ida.account].get(kind, old))
+                       != old)
+            same(new, ida.state(kind))
+
+        pushed("Email", imap.append, "F7", letter("1"))
+        imap.ok("SELECT F7")
+        pushed("Email", imap.ok, r"STORE 1 +FLAGS (\Flagged)")
+        imap.ok("UNSELECT")
+        pushed("Mailbox", imap.ok, "RENAME F9 Other")
+        pushed("Mailbox", imap.ok, "CREATE New")
+        pushed("Email", imap.append, "New", letter("2"))
+
+
+def cut_log(site, imap):
+    """Writes to both groups until the running nodes' WAL files are gone."""
+    files = [file for node in (site[0], site[2])
+             for file in pathlib.Path(node.data, "wal").glob("[0-9]*")]
+
+    def is_cut():
+        for sign in "+-" * 10:
+            imap.ok(f"STORE 1 {sign}FLAGS ({'k' * 40})")
+            imap.ok(f'SETMETADATA INBOX (/private/comment "{sign * 900}")')
+        return not any(file.exists() for file in files)
+
+    until(is_cut, site[0].log_text, 600, interval=0.01)
+
+
+@test
+def a_snapshot_transfer_or_a_full_journal_hides_no_change():
+    """The second node gets snapshots. The third has a small journal."""
+    if not murder.has_faults():
+        return
+    tune = "snapshot_entries=8,trailing_entries=4,checkpoint_age_ms=500"
+    site = Site(3, 'store = { wal_keep = "0"; wal_segment = "64K"; };',
+                env={"MURDER_TUNE": tune})
+    site[2].env["MURDER_TUNE"] += ",journal_bytes=200"
+    with site:
+        large_account("joe", site[0])
+        group = site[0].ctl("user", "show", "joe")["group"]
+        if site[0].user("kim") != group:
+            site[0].ctl("user", "move", "kim", str(group))
+        site.settle()
+        users = [User(node, "joe", False) for node in (site[1], site[2])]
+        watches = [Imap(user.node.imap_port, "joe") for user in users]
+        for user, watch in zip(users, watches):
+            watch.ok("NOTIFY SET (personal (MessageNew MessageExpunge "
+                     "MailboxName))")
+            for _ in range(3):
+                states = user.state("Email"), user.state("Mailbox")
+                watch.ok("NOOP")
+                watch.ok('LIST "" *')
+        logged = len(site[1].log_text())
+        cloning.pause(site[1])
+        try:
+            kim = Imap(site[0].imap_port, "kim")
+            until(lambda: all(
+                status.startswith("OK") for status, _ in kim.pipeline(
+                    ["SUBSCRIBE INBOX", "APPEND INBOX {1+}\r\nx"])))
+            kim.ok("SELECT INBOX")
+            cut_log(site, kim)
+            Imap(site[0].imap_port, "joe").append("F7", letter("1"))
+            Imap(site[0].imap_port, "joe").ok("RENAME F8 Other")
+            kim.ok("SETACL INBOX joe l")
+            cut_log(site, kim)
+        finally:
+            cloning.resume(site[1])
+        until(lambda: all(f"group {number}: caught up to index"
+                          in site[1].log_text()[logged:]
+                          for number in (0, group)), site[1].log_text)
+        site.settle()
+        for user, watch in zip(users, watches):
+            same(len(user.call("Email/changes",
+                               sinceState=states[0])["created"]), 1)
+            assert "Other" in user.tree()
+            news = watch.text("NOOP")
+            assert "MESSAGES 1" in news and "OLDNAME" in news, news
+            assert "kim" in watch.text('LIST "" *')
 
 
 with Site(1, "mail_groups = 2;") as SITE:
