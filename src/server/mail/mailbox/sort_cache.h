@@ -1,6 +1,7 @@
 /*
  * The tables of the mailboxes that were sorted last on this node, in memory:
- * IMAP's sort keys, and the emails of JMAP's queries. It also has flag_sets.h.
+ * IMAP's sort keys, and the emails of JMAP's queries. flag_sets.h and memo.h
+ * use it too.
  *
  * A command takes its mailbox's table out, extends it, and puts it back, so no
  * table is ever shared between threads. All functions may be called from any
@@ -30,8 +31,8 @@
 /* Under one such name a UID always means the same message (invariant 8). */
 struct sort_cache_name {
 	uint64_t mailbox;
-	uint32_t uidvalidity;
-	uint64_t reader; /* of a JMAP table, whose `uidvalidity` is 0; else 0 */
+	uint32_t uidvalidity; /* with a reader: enum memo_kind, or 0 for JMAP */
+	uint64_t reader;      /* 0 for IMAP */
 };
 
 struct sort_cache_table {
@@ -59,8 +60,9 @@ void sort_cache_put(struct sort_cache *cache, struct sort_cache_name name,
 		    struct sort_cache_table table);
 
 /*
- * Drops IMAP's tables, the only ones that are saved. Until sort_cache_open they
- * count as taken by another command. False: a command still has one; repeat it.
+ * Drops idle memos, and IMAP's tables, the only ones that are saved. Until
+ * sort_cache_open those count as taken by another command. False: a command
+ * still has one; repeat it.
  */
 must_use bool sort_cache_close(struct sort_cache *cache);
 void sort_cache_open(struct sort_cache *cache);

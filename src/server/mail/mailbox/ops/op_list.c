@@ -21,6 +21,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "cluster/access/access.h"
+#include "cluster/access/domains.h"
 #include "cluster/directory/mailboxes/acl_lookup.h"
 #include "cluster/directory/accounts/user_lookup.h"
 #include "io/pool.h"
@@ -254,18 +255,85 @@ static bool is_below_listed(struct list_op *op, struct store_txn *txn,
 	       directory_mailbox_find(txn, ancestor, &parent);
 }
 
-/* An administrator's prefix may match in any domain, so all names are read. */
-static void collect_all(struct list_op *op, struct store_txn *txn)
+struct administered {
+	struct list_op *op;
+	struct store_txn *txn;
+};
+
+static void offer(const struct administered *all,
+		  const struct directory_mailbox *mailbox)
+{
+	if (has_prefix(all->op, mailbox->name) &&
+	    !is_below_listed(all->op, all->txn, mailbox->name))
+		add_mailbox(all->op, all->txn, mailbox);
+}
+
+static bool offer_share(void *all, const struct access *access,
+			struct slice name)
+{
+	struct directory_mailbox mailbox;
+
+	if (directory_mailbox_find(access->txn, name, &mailbox))
+		offer(all, &mailbox);
+	return wants_more(((struct administered *)all)->op);
+}
+
+static void offer_range(const struct administered *all, struct slice prefix,
+			bool skips_domains)
 {
 	struct directory_mailbox mailbox;
 	struct directory_walk walk;
+	struct buf end = { 0 };
 
-	directory_mailbox_walk(&walk, txn, SLICE_NONE, SLICE_NONE);
-	while (wants_more(op) && directory_mailbox_next(&walk, &mailbox))
-		if (has_prefix(op, mailbox.name) &&
-		    !is_below_listed(op, txn, mailbox.name))
-			add_mailbox(op, txn, &mailbox);
+	directory_mailbox_walk(&walk, all->txn, prefix, SLICE_NONE);
+	while (wants_more(all->op) && directory_mailbox_next(&walk, &mailbox)) {
+		if (!skips_domains || names_domain(mailbox.name).len == 0) {
+			offer(all, &mailbox);
+			continue;
+		}
+		buf_set(&end, names_domain(mailbox.name));
+		buf_add_str(&end, "!\xff");
+		directory_walk_end(&walk);
+		directory_mailbox_walk(&walk, all->txn, prefix,
+				       buf_slice(&end));
+	}
 	directory_walk_end(&walk);
+	buf_fini(&end);
+}
+
+static void offer_domain(void *all, struct slice domain)
+{
+	struct buf prefix = { 0 };
+
+	buf_add_slice(&prefix, domain);
+	if (domain.len > 0)
+		buf_add_octet(&prefix, '!');
+	offer_range(all, buf_slice(&prefix), domain.len == 0);
+	buf_fini(&prefix);
+}
+
+/*
+ * An administrator's prefix may match in any domain. Beyond its domains, one of
+ * a domain sees what any user does. Foreign mailboxes have no index for that.
+ */
+static void collect_all(struct list_op *op, struct store_txn *txn)
+{
+	const struct access access = administration_access(op->op.access, txn);
+	struct administered all = { op, txn };
+	struct buf own = { 0 };
+
+	if (foreign_is_in_use(txn) ||
+	    !domains_administered(txn, &op->op.access->user.actor, offer_domain,
+				  &all)) {
+		offer_range(&all, SLICE_NONE, false);
+		return;
+	}
+	names_add_inbox(access.user, &own);
+	buf_add_octet(&own, '.');
+	offer_range(&all, buf_slice(&own), false);
+	buf_fini(&own);
+	mail_find_shares(op->op.access->loop->node, &access, &op->list->arena,
+			 offer_share, &all);
 }
 
 static bool collect_share(void *arg, const struct access *access,
@@ -273,7 +341,7 @@ static bool collect_share(void *arg, const struct access *access,
 {
 	struct list_op *op = arg;
 
-	if (!names_is_owner(name, access->user) && has_prefix(op, name))
+	if (has_prefix(op, name))
 		collect_name(op, access->txn, name);
 	return wants_more(op);
 }
@@ -284,7 +352,8 @@ static void collect_shared(struct list_op *op, struct store_txn *txn)
 	const struct access access = administration_access(op->op.access, txn);
 
 	if (op->scope.shared && wants_more(op))
-		mail_find_shares(&access, &op->list->arena, collect_share, op);
+		mail_find_shares(op->op.access->loop->node, &access,
+				 &op->list->arena, collect_share, op);
 }
 
 /* The same on backends. */
@@ -500,6 +569,27 @@ static enum err collect_names(struct flow *flow, struct store_txn *txn)
 	return err;
 }
 
+/* The index of foreign shares is not in the tables. */
+static enum err collect_if_changed(struct flow *flow, struct store_txn *txn)
+{
+	struct list_op *op = flow->owner;
+	struct list_basis *basis = op->op.handle->basis;
+	const struct settings *settings = flow->node->settings;
+	enum err err;
+
+	if (!basis)
+		return collect_names(flow, txn);
+	basis->is_same =
+		basis->settings == settings && read_set_holds(&basis->set, txn);
+	if (basis->is_same)
+		return ERR_NONE;
+	read_set_begin(&basis->set, txn, 0);
+	err = collect_names(flow, txn);
+	basis->settings = op->again || foreign_is_in_use(txn) ? NULL : settings;
+	read_set_end(&basis->set, txn);
+	return err;
+}
+
 static enum err collect_work(struct flow *flow)
 {
 	struct list_op *op = flow->owner;
@@ -511,7 +601,7 @@ static enum err collect_work(struct flow *flow)
 	if (MUTANT("M33")) /* also the names of another snapshot */
 		err = imap_op_read_names(flow, collect_own);
 	if (!err)
-		err = imap_op_read_names(flow, collect_names);
+		err = imap_op_read_names(flow, collect_if_changed);
 	if (list->count)
 		qsort(list->names, list->count, sizeof(*list->names), by_name);
 	merge(list);
