@@ -313,8 +313,8 @@ A service without an address is disabled. If none of *listen.imap*,
 
 *listen.socketmap*
 	Postfix's socketmap protocol, with the maps *recipients*, *senders*,
-	*aliases*, *domains*, *own* and *dkim*. The last has private keys, and is
-	answered only on a Unix socket without a PROXY header. Default: none.
+	*aliases*, *domains*, *own*, *folders* and *dkim*. The last has private keys,
+	and is answered only on a Unix socket without a PROXY header. Default: none.
 
 *listen.policy*
 	Postfix's policy protocol, which refuses mail for full mailboxes at RCPT. It also

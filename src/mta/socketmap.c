@@ -31,6 +31,7 @@ static const char *const map_names[] = {
 	[SOCKETMAP_ALIASES] = "aliases",
 	[SOCKETMAP_DOMAINS] = "domains",
 	[SOCKETMAP_OWN] = "own",
+	[SOCKETMAP_FOLDERS] = "folders",
 	[SOCKETMAP_DKIM] = "dkim",
 };
 

@@ -191,10 +191,13 @@ def a_forged_sender_goes_to_junk_and_no_further() -> None:
 @test
 def own_mail_may_return_by_a_list_or_with_its_signature() -> None:
     user = forwarder()
-    mark, text = message(BOSS, user, f"List-Id: Talk <talk.{REMOTE}>")
-    site.receive(text, "talk-bounces@" + REMOTE, user)
-    assert site.folder_of(mark, user)[0] == "INBOX"
-    assert not signer(remote.await_mail(mark).text)
+    for author, *fields in ((BOSS, f"List-Id: Talk <talk.{REMOTE}>"),
+                            ("root@www." + DOMAIN,)):
+        mark, text = message(author, user, *fields)
+        site.receive(text, "talk-bounces@" + REMOTE, user)
+        assert site.folder_of(mark, user)[0] == "INBOX"
+        mail = remote.await_mail(mark)
+        assert not signer(mail.text) and not mail.sender, "DMARC would pass"
     mark, text = message(BOSS, STRANGER)
     submit(text, user=BOSS)
     signed = remote.await_mail(mark).text.decode()
@@ -244,6 +247,22 @@ def spam_goes_to_junk_also_for_an_alias_with_outside_members() -> None:
         marks.append(mark)
     await_empty_queues()
     assert not any(map(remote.having, marks))
+
+
+@test
+def a_shared_folder_refuses_spam_and_forged_mail() -> None:
+    first.ctl("mailbox", "create", DOMAIN + "!team")
+    first.ctl("alias", "add", "team@" + DOMAIN, JANE, "--folder",
+              DOMAIN + "!team")
+    for author, *fields in ((BOSS,), (STRANGER, *SPAM)):
+        text = message(author, "team@" + DOMAIN, *fields)[1]
+        with smtp(first.address) as client:
+            assert refusal(functools.partial(
+                client.sendmail, STRANGER, [BOSS, "team@" + DOMAIN],
+                text)) >= 500
+    mark, text = message(STRANGER, "team@" + DOMAIN)
+    site.receive(text, to="team@" + DOMAIN)
+    assert site.folder_of(mark)[0] == "INBOX"
 
 
 @test

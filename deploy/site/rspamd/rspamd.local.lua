@@ -1,6 +1,7 @@
 -- Who may write a domain of the site into From, and what is signed. Murder's
 -- socketmap knows the domains, who may use an address, and the keys.
 
+local lua_mime = require "lua_mime"
 local rspamd_tcp = require "rspamd_tcp"
 local rspamd_util = require "rspamd_util"
 
@@ -9,6 +10,7 @@ local MAP_TIMEOUT_S = 5
 local AUTHORS_MAX = 16
 local FROM_BYTES_MAX = 2048  -- Postfix shows a filter only the start of a field
 local NAME = "murder"
+local UNPROVEN = "X-Murder-Unproven-From"
 
 -- The value, or false if there is none, or nil if that is not known.
 local function look_up(task, map, key)
@@ -96,19 +98,21 @@ local function authors_of(task)
       #fields == 1 and #parsed == 1 and parsed[1] or nil
 end
 
--- Those of the addresses that are in the site's domains, or nil.
-local function own_among(task, addresses, with_subdomains)
+-- Those of the addresses that are in a domain of the site or below one, each
+-- with that domain; or nil. DMARC accepts the site's SPF for all of them.
+local function own_among(task, addresses)
   local own = {}
   for _, address in ipairs(addresses) do
-    local domain, hosted = domain_of(address), false
-    while hosted == false and domain ~= "" do
-      hosted = look_up(task, "domains", domain)
-      domain = with_subdomains and domain:match("%.(.*)") or ""
-    end
-    if hosted == nil then
-      return nil
-    elseif hosted then
-      table.insert(own, address)
+    local domain = domain_of(address)
+    while domain ~= "" do
+      local hosted = look_up(task, "domains", domain)
+      if hosted == nil then
+        return nil
+      elseif hosted then
+        table.insert(own, { address = address, domain = domain })
+        break
+      end
+      domain = domain:match("%.(.*)") or ""
     end
   end
   return own
@@ -137,8 +141,8 @@ end
 
 -- What a node has written is never refused, as nobody would hear of it.
 local function judge_login(task, login, is_node, own, author)
-  for _, address in ipairs(own) do
-    local allowed = may_use(task, login, address)
+  for _, one in ipairs(own) do
+    local allowed = may_use(task, login, one.address)
     if allowed == nil then
       return defer(task)
     elseif not allowed then
@@ -146,7 +150,7 @@ local function judge_login(task, login, is_node, own, author)
           "From has an address that this login may not use", NAME)
     end
   end
-  if author and own[1] == author and not sign(task, (domain_of(author))) then
+  if own[1] and own[1].address == author and not sign(task, own[1].domain) then
     return defer(task)
   end
   task:set_pre_result("no action", "from a login", NAME)
@@ -156,6 +160,10 @@ local function judge_sender(task)
   local login = task:get_user()
   local is_node = tostring(task:get_request_header("MTA-Name")) == "nodes"
   if is_node and not login then
+    -- With a sender in the site's domain, the site's SPF would vouch for From.
+    if task:has_header(UNPROVEN) then
+      task:set_milter_reply({ change_from = "<>" })
+    end
     return task:set_pre_result("no action", "passed on", NAME)
   end
   local authors, author = authors_of(task)
@@ -163,8 +171,7 @@ local function judge_sender(task)
     return task:set_pre_result("reject",
         "From is too long, or has too many addresses", NAME)
   end
-  -- A login's mail passes SPF, which DMARC also accepts for a subdomain.
-  local own = own_among(task, authors, login ~= nil)
+  local own = own_among(task, authors)
   if not own then
     defer(task)
   elseif login then
@@ -193,31 +200,46 @@ local function proven_domains(task)
   return proven
 end
 
--- Anybody can write List-Id, so the list must prove its own domain.
-local function is_vouched_for(task, own)
-  local field = (task:get_header("List-Id") or ""):lower()
-  local list = field:match("<([^<>]+)>%s*$") or field:match("^%s*(%S+)%s*$")
-  local proven = proven_domains(task)
-  for _, address in ipairs(own) do
-    local found = false
-    for _, domain in ipairs(proven) do
-      found = found or is_within(domain, (domain_of(address)))
-          or (list and is_within(list, domain))
-    end
-    if not found then
-      return false
-    end
-  end
-  return true
-end
-
-local function is_for_srs_address(task)
-  for _, recipient in ipairs(task:get_recipients("smtp") or {}) do
-    if (recipient.user or ""):lower():find("^srs[01][=+-]") then
+local function any(list, holds)
+  for _, item in ipairs(list) do
+    if holds(item) then
       return true
     end
   end
   return false
+end
+
+-- Whether an author of the site is unproven, and whether one counts as forged.
+-- Anybody can write List-Id, so a list must prove its own domain.
+local function judge_authors(task, own)
+  local proven = proven_domains(task)
+  local field = (task:get_header("List-Id") or ""):lower()
+  local list = field:match("<([^<>]+)>%s*$") or field:match("^%s*(%S+)%s*$")
+  local by_list = list
+      and any(proven, function(domain) return is_within(list, domain) end)
+  local is_unproven, is_forged = false, false
+  for _, author in ipairs(own) do
+    if not any(proven, function(name) return is_within(name, author.domain) end)
+    then
+      is_unproven = true
+      is_forged = is_forged
+          or (not by_list and domain_of(author.address) == author.domain)
+    end
+  end
+  return is_unproven, is_forged
+end
+
+-- An SRS address and a shared folder have no Junk folder. Nil: not known.
+local function all_have_junk(task)
+  for _, recipient in ipairs(task:get_recipients({ "smtp", "orig" }) or {}) do
+    local address = recipient.addr or ""
+    local lacks = address:lower():find("^srs[01][=+-]")
+        or look_up(task, "folders", address)
+    if lacks ~= false then
+      return lacks and false
+    end
+  end
+  return true
 end
 
 local function judge_outside(task)
@@ -229,18 +251,26 @@ local function judge_outside(task)
     end
     return
   end
-  local is_vouched = is_vouched_for(task, own)
-  if is_for_srs_address(task)
-      and (not is_vouched or task:get_metric_action() == "add header") then
-    -- It would leave the site without passing a Junk folder.
-    return task:set_pre_result("reject", "Spam is not passed on", NAME)
-  elseif is_vouched then
-    return
-  elseif task:has_symbol("R_SPF_DNSFAIL") or task:has_symbol("R_DKIM_TEMPFAIL") then
+  local is_unproven, is_forged = judge_authors(task, own)
+  if is_forged and (task:has_symbol("R_SPF_DNSFAIL")
+      or task:has_symbol("R_DKIM_TEMPFAIL")) then
     return defer(task)
+  elseif is_forged or task:get_metric_action() == "add header" then
+    local have_junk = all_have_junk(task)
+    if have_junk == nil then
+      return defer(task)
+    elseif not have_junk then
+      return task:set_pre_result("reject", "This address takes no spam", NAME)
+    end
   end
-  task:insert_result("MURDER_FORGED", 1.0, own[1])
-  task:set_pre_result("add header", "forged sender", NAME)
+  if is_forged then
+    task:insert_result("MURDER_FORGED", 1.0, own[1].address)
+    task:set_pre_result("add header", "forged sender", NAME)
+  elseif is_unproven then
+    lua_mime.modify_headers(task, { add = { [UNPROVEN] = {
+      value = "yes", order = 1,
+    } } })
+  end
 end
 
 -- Before rspamd's own prefilters, which may end a scan.
@@ -250,5 +280,5 @@ rspamd_config:register_symbol({
 })
 rspamd_config:register_symbol({
   name = "MURDER_FORGED", type = "postfilter", priority = 10, score = 0.0,
-  flags = "empty", callback = judge_outside,
+  flags = "coro,empty", callback = judge_outside,
 })

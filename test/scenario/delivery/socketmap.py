@@ -62,8 +62,16 @@ def the_maps_agree_with_lmtp() -> None:
         node.ctl("user", "add", "--no-mailbox", "printer", stdin="secret")
         node.ctl("alias", "add", "office", "jane", "printer")
         node.ctl("domain", "add", "example.edu")
+        node.ctl("mailbox", "create", "desk")
+        node.ctl("alias", "add", "help", "jane", "--folder", "desk")
+        node.ctl("alias", "add", "@example.edu", "help")
         maps = Socketmap(port)
+        for key in ("+desk@example.org", "help+x@example.org", "x@example.edu"):
+            assert maps.ask("folders", key) == "OK " + key
         for name, key, reply in (
+                ("folders", "info@example.org", NOTFOUND),
+                ("folders", "jane@example.org", NOTFOUND),
+                ("folders", "help@example.com", NOTFOUND),
                 ("aliases", "office@example.edu", "OK jane@example.org"),
                 ("recipients", "printer@example.org", NOTFOUND),
                 ("senders", "printer@example.org", "OK printer"),

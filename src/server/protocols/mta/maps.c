@@ -143,3 +143,31 @@ bool maps_find_alias(const struct settings *settings, struct store_txn *txn,
 	alias_members_fini(&members);
 	return ok && value->len > 0;
 }
+
+bool maps_reaches_folder(const struct settings *settings, struct store_txn *txn,
+			 struct slice address)
+{
+	struct alias_members members = { 0 };
+	struct directory_mailbox mailbox;
+	struct arena arena = { 0 };
+	struct recipient found;
+	bool reaches;
+
+	if (!maps_is_own_address(settings, txn, address))
+		return false;
+	reaches = recipient_find_shared(
+		settings, txn,
+		recipient_rewrite(settings, txn, address, &arena), &arena,
+		&mailbox);
+	/* Above a limit, LMTP defers the mail for all members. */
+	if (!reaches &&
+	    (recipient_find(settings, txn, address, &found) ||
+	     recipient_find_catch_all(txn, address, &found)) &&
+	    found.alias.len > 0)
+		reaches = alias_expand_list(settings, txn, found.alias,
+					    &members) == ERR_NONE &&
+			  members.folders.len > 0;
+	alias_members_fini(&members);
+	arena_fini(&arena);
+	return reaches;
+}

@@ -42,4 +42,8 @@ void maps_add_route(const struct settings *settings, struct store_txn *txn,
 bool maps_find_alias(const struct settings *settings, struct store_txn *txn,
 		     struct slice address, struct buf *value);
 
+/* Does mail for it go into a shared folder, also among others? On a worker. */
+bool maps_reaches_folder(const struct settings *settings, struct store_txn *txn,
+			 struct slice address);
+
 #endif

@@ -125,6 +125,10 @@ static enum err find_key(struct flow *flow, struct store_txn *txn)
 			recipient_domain_exists(settings, txn, domain);
 		buf_add_slice(&request->value, key);
 		break;
+	case SOCKETMAP_FOLDERS:
+		found = maps_reaches_folder(settings, txn, key);
+		buf_add_slice(&request->value, key);
+		break;
 	case SOCKETMAP_DKIM:
 		dkim_add_domain(key, &link->dkim.domain);
 		found = dkim_is_hosted(flow->node, txn,
@@ -142,6 +146,8 @@ static struct flow_next read_map(struct flow *flow)
 
 	if (flow->err)
 		return end(flow, flow->err, "the node reaches no majority");
+	if (link->request->map == SOCKETMAP_FOLDERS) /* a list may be long */
+		return flow_read_on_pool(flow, 0, find_key, FLOW_DONE);
 	err = flow_read(flow, 0, find_key);
 	if (!err && !link->bounce && link->request->map == SOCKETMAP_SENDERS)
 		return flow_go(flow, FIND_USERS);
