@@ -107,12 +107,12 @@ static void add_all(json_t *files, const char *setting,
 		add(files, setting, paths->at[i]);
 }
 
-/* The node's own places, and what only its first start reads. */
+/* The node's own places, and what no reload reads. */
 static bool is_never_read_again(const struct settings *settings,
 				const void *member)
 {
 	return member == &settings->data || member == &settings->admin_socket ||
-	       member == &settings->bodies ||
+	       member == &settings->bodies || member == &settings->monitor_checks ||
 	       member == &settings->bootstrap.secret_file;
 }
 
