@@ -5,7 +5,7 @@ noinst_LIBRARIES += $(LIB_IMAP)
 src_imap_libimap_a_SOURCES = \
 	src/imap/binary_index.c src/imap/binary_index.h \
 	src/imap/caller.c src/imap/caller.h \
-	src/imap/command.c src/imap/command.h \
+	src/imap/command.c src/imap/command.h src/imap/command_named.c \
 	src/imap/envelope_writer.c src/imap/envelope_writer.h \
 	src/imap/fetch_items.c src/imap/fetch_items.h \
 	src/imap/grammar.c src/imap/grammar.h \
