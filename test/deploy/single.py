@@ -2,15 +2,13 @@
 """deploy/compose/single.yaml under podman-compose."""
 
 import contextlib
-import json
-import os
 import re
 import socket
-import subprocess
 from collections.abc import Iterator
 
 import containers
 import murder
+from authority import authority
 from compose_site import (
     CLIENT_S,
     DOMAIN,
@@ -148,32 +146,6 @@ def a_lost_volume_bounces_no_mail_and_is_restored_from_the_backup() -> None:
         assert "status=bounced" not in log("postfix")
 
 
-@contextlib.contextmanager
-def authority() -> Iterator[str]:
-    """pebble, for which all names are this machine. Yields its certificate."""
-    folder = containers.folder()
-    own = containers.run(
-        "openssl", "req", "-x509", "-newkey", "rsa:2048", "-noenc", "-subj",
-        "/CN=pebble", "-addext", f"subjectAltName=IP:{HOST}", "-keyout",
-        folder / "key.pem")
-    (folder / "chain.pem").write_text(own)
-    (folder / "pebble.json").write_text(json.dumps({"pebble": {
-        "listenAddress": f"{HOST}:4000", "certificate": "chain.pem",
-        "privateKey": "key.pem", "httpPort": 80, "tlsPort": 443}}))
-    commands = (
-        ["pebble-challtestsrv", "-dns01", "127.0.0.1:4053", "-management",
-         "127.0.0.1:4054", "-http01", "", "-https01", "", "-tlsalpn01", "",
-         "-defaultIPv4", HOST, "-defaultIPv6", ""],
-        ["pebble", "-config", "pebble.json", "-dnsserver", "127.0.0.1:4053"])
-    with contextlib.ExitStack() as stack:
-        for words in commands:
-            process = stack.enter_context(subprocess.Popen(
-                words, cwd=folder, stdout=subprocess.DEVNULL,
-                env=dict(os.environ, PEBBLE_VA_NOSLEEP="1")))
-            stack.callback(process.kill)
-        yield own
-
-
 def issuer(port: int) -> str:
     return containers.run("openssl", "x509", "-noout", "-issuer",
                           stdin=certificate(port), check=False)
@@ -181,7 +153,7 @@ def issuer(port: int) -> str:
 
 @test
 def acme_gives_the_node_and_postfix_a_certificate() -> None:
-    with authority() as own, single_site() as site:
+    with authority(HOST, HOST) as own, single_site() as site:
         execute("n1", "tee", "/var/lib/murder-setup/ca.pem", stdin=own)
         for line in (f"DIRECTORY=https://{HOST}:4000/dir",
                      "NAMES=mail.example.org", "AGREE_TO_TERMS=true",

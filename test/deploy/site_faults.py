@@ -106,6 +106,16 @@ def a_rolling_upgrade_refuses_no_mail() -> None:
     traffic.end()
 
 
+@test
+def the_first_machine_is_replaced_by_an_empty_one() -> None:
+    site.first.destroy()
+    traffic = Traffic(site)
+    site.first.run("sh", "-ec", manual("podman-compose up"))
+    site.await_health()
+    assert traffic.try_once("user", site.first.address)
+    traffic.end()
+
+
 def reply_to_rcpt(machine: Machine) -> int:
     """It must be a temporary error; 0 if Postfix is not there yet."""
     try:

@@ -9,11 +9,11 @@ import re
 import smtplib
 import socket
 import ssl
-import statistics
 from collections.abc import Callable
 
 import outside
 import site_harness
+from authority import authority
 from compose_site import ANY_CERTIFICATE
 from containers import run
 from machines import OUTSIDE
@@ -95,10 +95,6 @@ def each_server_takes_mail_and_signs_with_the_same_key() -> None:
         assert (mail.client, mail.sender) == (server.address, JANE), mail
         assert (signer(mail.text), outside.spf(mail)) == (DOMAIN, "pass")
     first.ctl("dns", DOMAIN, "--check")
-    delays = [float(delay) for server in site.servers for delay in re.findall(
-        r"postfix/lmtp.* delay=([\d.]+)", server.log("murder-postfix"))]
-    print(f"# in Postfix's queue: median {statistics.median(delays)} s, "
-          f"longest {max(delays)} s, of {len(delays)}")
 
 
 @test
@@ -382,6 +378,23 @@ def one_certificate_serves_all_and_settings_recreate_no_container() -> None:
     site.receive(text)
     assert site.folder_of(mark)[0] == "Junk"
     assert first.run("podman", "ps", "--quiet", "--sort=id") == before
+
+
+@test
+def acme_needs_only_the_lines_of_the_settings_file() -> None:
+    with authority(OUTSIDE, site.servers[2].address) as own:
+        for server in site.all:
+            (server.settings / "ca.pem").write_text(own)
+            file = server.settings / "murderd.conf"
+            text = re.sub(r"(?m)^#(?=tls|\t|};)", "", file.read_text())
+            file.write_text(text.replace(
+                'acme.example.net/directory";',
+                f'{OUTSIDE}:4000/dir"; ca = "/etc/murder-site/ca.pem";'))
+            server.ctl("reload")
+        until(lambda: {run("openssl", "x509", "-noout", "-issuer", stdin=pem)
+                       for pem in certificates()}, seconds=120, interval=1,
+              accept=lambda found: len(found) == 1 and "Pebble" in found.pop())
+        site.await_health()
 
 
 @test
