@@ -7,6 +7,7 @@ import subprocess
 from collections.abc import Iterator
 
 import containers
+from polling import until
 
 
 @contextlib.contextmanager
@@ -32,4 +33,5 @@ def authority(own_address: str, address: str) -> Iterator[str]:
                 words, cwd=folder, stdout=subprocess.DEVNULL,
                 env=dict(os.environ, PEBBLE_VA_NOSLEEP="1")))
             stack.callback(process.kill)
+        until(lambda: containers.run("ss", "-Hltn", "sport = 4000"), "pebble")
         yield own
