@@ -112,7 +112,8 @@ static bool is_never_read_again(const struct settings *settings,
 				const void *member)
 {
 	return member == &settings->data || member == &settings->admin_socket ||
-	       member == &settings->bodies || member == &settings->monitor_checks ||
+	       member == &settings->bodies ||
+	       member == &settings->monitor_checks ||
 	       member == &settings->bootstrap.secret_file;
 }
 
