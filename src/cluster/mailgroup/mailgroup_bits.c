@@ -133,7 +133,8 @@ static uint32_t run_end(struct slice bits, uint32_t at, uint32_t end, bool bit)
 	uint64_t full = bit ? UINT64_MAX : 0;
 
 	while (at < end) {
-		unsigned others = (uint8_t)(bits.data[at / 8] ^ full) >> at % 8;
+		unsigned byte = (uint8_t)(bits.data[at / 8] ^ full);
+		unsigned others = byte >> at % 8;
 
 		if (others != 0)
 			return min_u32(at + (uint32_t)__builtin_ctz(others),

@@ -42,7 +42,8 @@ VALUES = {"user": KIM, "owner": KIM, "member": KIM, "users": [KIM], "to": LEE,
           "trace": "0" * 32, "duration": "1s",
           "password": "taken-over", "enabled": False, "limit_bytes": 1,
           "roles": ["frontend"], "secret": "A", "code": "1",
-          "revoke": ["none"], "wait": False, "reason": "a case", "switch": False,
+          "revoke": ["none"], "wait": False, "reason": "a case",
+          "switch": False,
           "list": True, "outside": "x@example.net", "shared": "a.test!news",
           "mailbox": "a.test!news", "pull": "0123456789abcdef", **SEARCH}
 

@@ -257,7 +257,7 @@ def a_history_that_was_deleted_is_missed() -> None:
             count = len(list(folder.glob("*.seg")))
             node.user(name)
             node.ctl("user", "erase", name, "--yes")
-            until(lambda: len(list(folder.glob("*.seg"))) > count)
+            until(lambda: len(list(folder.glob("*.seg"))), accept=count.__lt__)
         node.stop()
         shutil.copytree(folder, node.folder + "/whole")
         for pattern in "00000001.*", "00000002.*", "*.open", "*", "none":

@@ -222,7 +222,7 @@ def a_snapshot_transfer_or_a_full_journal_hides_no_change():
         site.settle()
         users = [User(node, "joe", False) for node in (site[1], site[2])]
         watches = [Imap(user.node.imap_port, "joe") for user in users]
-        for user, watch in zip(users, watches):
+        for user, watch in zip(users, watches, strict=True):
             watch.ok("NOTIFY SET (personal (MessageNew MessageExpunge "
                      "MailboxName))")
             for _ in range(3):
@@ -248,7 +248,7 @@ def a_snapshot_transfer_or_a_full_journal_hides_no_change():
                           in site[1].log_text()[logged:]
                           for number in (0, group)), site[1].log_text)
         site.settle()
-        for user, watch in zip(users, watches):
+        for user, watch in zip(users, watches, strict=True):
             same(len(user.call("Email/changes",
                                sinceState=states[0])["created"]), 1)
             assert "Other" in user.tree()
