@@ -104,7 +104,11 @@ def is_indexed(data: bytes, word: bytes) -> bool:
     image = data[start : start + blocks * SEGMENT_BLOCK]
     if len(image) < blocks * SEGMENT_BLOCK:  # it is being written
         return False
-    with contextlib.closing(sqlite3.connect(":memory:")) as db:
+    # Segments are not synced, so a power cut may leave one that is torn.
+    with (
+        contextlib.suppress(sqlite3.DatabaseError),
+        contextlib.closing(sqlite3.connect(":memory:")) as db,
+    ):
         db.deserialize(image)
         return any(
             db.execute(
@@ -112,6 +116,7 @@ def is_indexed(data: bytes, word: bytes) -> bool:
             ).fetchone()
             for form in (word.lower(), word.upper())
         )
+    return False
 
 
 def files(node: murder.Node) -> Iterator[tuple[str, bytes]]:
