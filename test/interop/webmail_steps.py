@@ -9,6 +9,9 @@ from urllib.parse import quote
 from browser import Browser
 
 SAVE = ".formbuttons button.submit"
+# Otherwise they vanish after 5 s, which a busy machine may not look within.
+KEEP_REPORTS = """addEventListener("DOMContentLoaded", () => {
+    if (window.rcmail) rcmail.message_time = 600000; })"""
 
 
 def choose(page: Browser, selector: str, value: str) -> None:
@@ -51,6 +54,7 @@ def expect(text: str, part: str = "uccessfully") -> None:
 
 def try_login(page: Browser, url: str, user: str, password: str) -> bool:
     """Forgets the session that the browser had at this host."""
+    page.devtools("Page.addScriptToEvaluateOnNewDocument", source=KEEP_REPORTS)
     page.frame()
     page.open(url)
     page.call("DELETE", "/cookie")

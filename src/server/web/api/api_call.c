@@ -548,7 +548,7 @@ static void refuse_token(struct api_call *call, enum err err)
 			"this node cannot reach a majority of the cluster, "
 			"or has not caught up, so it cannot check logins "
 			"or tokens; try another node, or see the status "
-			"page or `murderctl status` for what to do");
+			"page; `murderctl status` also says what to do");
 }
 
 static void ended(struct flow *flow)
