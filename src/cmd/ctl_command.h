@@ -102,6 +102,8 @@ struct ctl_command {
 	bool local;            /* it needs no daemon */
 	bool may_connect;  /* yet it gets the socket's path, if it is known */
 	bool awaits_start; /* scripts run it right after starting murderd */
+	/* With no options but these, `in_part` does not hold; may be NULL. */
+	const char *whole_with;
 };
 
 /* Indexed by enum ctl_option_id, from OPT_NONE + 1. */

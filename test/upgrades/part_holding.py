@@ -55,6 +55,7 @@ def a_single_node_is_held_through_its_old_daemon(old):
         fill(node, old)
         use(node, old.build, ctl=NEW)
         assert node.ctl("upgrade", "hold")["feature_level"] == old.level
+        assert node.try_ctl("user", "list", "--on-hold")[0] == 3, "ignored"
         for turn, end in enumerate((murder.Node.kill, murder.Node.stop), 1):
             for build in (NEW, old.build):
                 before = view(node, old)

@@ -213,7 +213,8 @@ def routes(node):
     """Those of the REST API, with their fields. A reply may gain forms."""
     document = api_client.Api(node, None).ok("GET", "/openapi.json")
     return {(path.replace(".anyOf[]", ""), kind)
-            for path, kind in keys(document)}
+            for path, kind in keys(document)
+            if not re.search(r"\.(get|post|put|delete)\.description$", path)}
 
 
 @from_releases(lambda level: level >= 10)

@@ -98,8 +98,8 @@ def the_search_index_and_the_sort_cache_are_rebuilt_once(old):
         assert all(before), before
         use(node, NEW)
         rebuilt = use_both(node.start())
-        # Level 23 indexes fuzzy text, and level 12 reads charsets in a new way.
-        assert (rebuilt[0] != before[0]) == (old.level < 23)
+        # Level 27 indexes documents, and level 12 reads charsets in a new way.
+        assert (rebuilt[0] != before[0]) == (old.level < 27)
         assert (rebuilt[1] != before[1]) == (old.level < 12)
         assert use_both(node.start()) == rebuilt
 

@@ -16,6 +16,11 @@
 
 #define TABLE DIRECTORY_TABLE_XREF
 #define BUILD_KEY SLICE_LIT("X")
+/*
+ * Of the phases from BUILD_USERS on. A program of level 26 reads BUILD_KEY with
+ * each entry, and would call the tables damaged instead of too new.
+ */
+#define USERS_BUILD_KEY SLICE_LIT("XU")
 #define ROW_ENTRIES_MAX 2
 
 /* The numbers of both enums are stored. */
@@ -58,8 +63,10 @@ static struct build build_get(struct store_txn *txn)
 {
 	struct build build = { .phase = BUILD_NOT_BEGUN };
 
-	(void)ROW_GET(txn, DIRECTORY_TABLE_COUNTER, BUILD_KEY, build_fields,
-		      &build);
+	if (!ROW_GET(txn, DIRECTORY_TABLE_COUNTER, USERS_BUILD_KEY,
+		     build_fields, &build))
+		(void)ROW_GET(txn, DIRECTORY_TABLE_COUNTER, BUILD_KEY,
+			      build_fields, &build);
 	return build;
 }
 
@@ -487,7 +494,8 @@ void xref_build_step(struct directory_apply *a)
 		build.phase = BUILD_USERS;
 	if (build.phase == BUILD_USERS)
 		build_some(a, DIRECTORY_TABLE_USER, &build);
-	ROW_PUT(a->txn, a->scratch, DIRECTORY_TABLE_COUNTER, BUILD_KEY,
+	ROW_PUT(a->txn, a->scratch, DIRECTORY_TABLE_COUNTER,
+		build.phase >= BUILD_USERS ? USERS_BUILD_KEY : BUILD_KEY,
 		build_fields, build);
 }
 

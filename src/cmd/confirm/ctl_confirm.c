@@ -268,6 +268,24 @@ static enum ctl_status run_twice(struct ctl *ctl,
 	return status;
 }
 
+/* The daemon of the last release also ignores options that it does not know. */
+static bool may_be_in_part(const struct ctl_invocation *line)
+{
+	const struct ctl_command *command = line->command;
+	const struct admin_arg *arg;
+
+	if (!command->whole_with)
+		return command->in_part;
+	for (unsigned i = 0; (arg = ctl_command_option_at(command, i)); i++) {
+		const char *name = ctl_option_of(arg).name;
+
+		if (line->options[ctl_options_find(line->known, name)] &&
+		    !strstr(command->whole_with, name))
+			return true;
+	}
+	return false;
+}
+
 enum ctl_status ctl_run_confirmed(struct ctl *ctl,
 				  const struct ctl_invocation *line)
 {
@@ -280,7 +298,7 @@ enum ctl_status ctl_run_confirmed(struct ctl *ctl,
 		status = run_twice(ctl, line);
 	else
 		status = command->run(ctl, line);
-	if (status == CTL_DONE && command->in_part)
+	if (status == CTL_DONE && may_be_in_part(line))
 		ctl_doubt_silence(ctl);
 	buf_fini(&ctl->dry.action);
 	json_decref(ctl->dry.preview);
