@@ -10,6 +10,7 @@
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "../../support/patience.h"
@@ -112,6 +113,24 @@ Test(listener, all_addresses_share_a_port)
 	talk_fini(&t);
 }
 
+/*
+ * The tests run at the same time, and some give up their port for a moment. A
+ * socket's abstract name reserves it until the process ends.
+ */
+static bool claim(uint16_t port)
+{
+	struct sockaddr_un name = { .sun_family = AF_UNIX };
+	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+	cr_assert_geq(fd, 0);
+	(void)snprintf(name.sun_path + 1, sizeof(name.sun_path) - 1,
+		       "murder-listener-%u", port);
+	if (bind(fd, (struct sockaddr *)&name, sizeof(name)) == 0)
+		return true;
+	(void)close(fd);
+	return false;
+}
+
 /* Not one that the kernel gives to others meanwhile. */
 static uint16_t fixed_port(struct talk *t, struct io_listener_config *config)
 {
@@ -119,7 +138,8 @@ static uint16_t fixed_port(struct talk *t, struct io_listener_config *config)
 
 	*config = at("127.0.0.1:9000");
 	config->accept = drop;
-	while (io_listener_open(t->loop, &t->loop, 1, config, &why,
+	while (!claim(config->place.port) ||
+	       io_listener_open(t->loop, &t->loop, 1, config, &why,
 				&t->listener) != ERR_NONE)
 		cr_assert(++config->place.port < 10000, "%s", buf_cstr(&why));
 	buf_fini(&why);
