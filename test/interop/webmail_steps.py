@@ -112,6 +112,7 @@ def send(page: Browser, url: str, to: str, subject: str, text: str,
         await_idle(page)
     page.click(".formbuttons button.send")
     page.await_text("#messagestack", "sent successfully")
+    page.find("#messagelist")  # going there would cancel the next visit
 
 
 def add_filter(page: Browser, url: str, name: str, subject: str,

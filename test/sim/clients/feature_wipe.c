@@ -174,6 +174,8 @@ static bool insist(struct world *world, unsigned node, const char *cmd,
 		if (!is_complete && !has_quarantine && tries == WIPE_TRIES)
 			fail("all is well, and yet %s fails on n%u: %.400s",
 			     cmd, node, text ? text : "no answer");
+		if (text && strstr(text, "murderctl verify")) /* its remedy */
+			mem_free(world_ask(world, node, "verify", ""));
 		json_decref(answer);
 		mem_free(text);
 		if (is_complete || has_quarantine)

@@ -36,13 +36,18 @@ static unsigned draw(unsigned min, unsigned max)
 	return (unsigned)random_range(stream, min, max);
 }
 
+/*
+ * Each round adds a log entry. With rounds of 200 ms, some replica's report
+ * always lags, and the cluster never counts as settled.
+ */
 static void tune(uint64_t seed, struct buf *knobs)
 {
 	buf_printf(knobs,
 		   ",objects_ms=%" PRIu64 ",objects_full_ms=3000"
 		   ",object_grace_ms=5000,object_size=%" PRIu64
 		   ",sweep_placed_ms=100,upkeep_ms=300",
-		   200 + seed % 7 * 200, 1000 + seed % 11 * 4000);
+		   (seed % 7 ? seed % 7 : 7) * 200 + 200,
+		   1000 + seed % 11 * 4000);
 	if (seed / 4 % 2) /* long enough for an object's whole life */
 		buf_add_str(knobs, ",storm_ms=10000");
 	if (seed % 5 < 2) /* it keeps evicting */
