@@ -39,6 +39,7 @@ EXTRA_DIST += test/sim/run test/sim/mutants test/sim/unhit test/sim/never \
 	test/sim/regress/new_key.script \
 	test/sim/regress/old_mail_during_user_moves.script \
 	test/sim/regress/replica_leaves_a_move.script \
+	test/sim/regress/second_runner_from_afar.script \
 	test/sim/regress/stops_without_a_majority.script \
 	test/sim/regress/swept_during_a_user_move.script \
 	test/sim/regress/the_last_frontend.script \

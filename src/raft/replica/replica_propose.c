@@ -417,11 +417,13 @@ static void answer_foreign(struct replica *replica, struct answer_frame *frame,
 			   const struct applier_answer *item)
 {
 	const struct op_id *op = &item->answer.op;
+	/* Another runner of a claim may have ended its turn. */
+	bool is_awaited = item->answer.verdict != SLOTS_DROPPED ||
+			  command_op_is_claim(op);
 	struct foreign_command *it;
 
 	while ((it = foreign_take(&replica->foreign, op)) != NULL) {
-		if (has_no_replica(it->from) &&
-		    item->answer.verdict != SLOTS_DROPPED)
+		if (has_no_replica(it->from) && is_awaited)
 			answer_put(frame, it->from, item);
 		foreign_free(it);
 	}
