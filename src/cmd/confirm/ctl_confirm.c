@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/digest.h"
+#include "base/slice.h"
 #include "cmd/confirm/replay.h"
 
 bool ctl_is_interactive(void)
@@ -280,7 +281,8 @@ static bool may_be_in_part(const struct ctl_invocation *line)
 		const char *name = ctl_option_of(arg).name;
 
 		if (line->options[ctl_options_find(line->known, name)] &&
-		    !strstr(command->whole_with, name))
+		    !slice_has_word(slice_str(command->whole_with),
+				    slice_str(name)))
 			return true;
 	}
 	return false;
